@@ -62,6 +62,27 @@ fn run_beside_the_agent_of_a_file_joins_it_and_requires_its_tokens() {
 }
 
 #[test]
+fn run_does_not_become_an_agent_that_is_away() {
+    for (name, was_used_by_node, is_of_agent) in
+        [("tidings.toml", false, true), ("other.toml", true, true), ("other.toml", false, false)]
+    {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (seed, join) = Process::node("seed", &[]);
+        let own = format!("name = \"agent\"\nbind = {ANY_PORT:?}\ndata_dir = \"data\"\noutput = \"jsonl\"");
+        let file = write(&dir, name, &format!("cluster = {:?}\njoin = [{join:?}]\n{own}", cluster()));
+        if was_used_by_node {
+            let agent = Process::start(tidings(&["node", "--config", &file]).current_dir(&dir));
+            agent.ready("addr");
+            agent.signal("TERM");
+            assert_eq!(agent.end().code(), Some(0));
+        }
+        let mut run = tidings(&["run", "web:80", "--no-check", "--config", &file, "--", "cat"]);
+        let _run = Process::start(run.current_dir(&dir).stdin(Stdio::piped()));
+        assert_eq!(seed.until("service_up", |_| true)["member"] != "agent", is_of_agent, "{name}");
+    }
+}
+
+#[test]
 fn a_part_of_a_tls_setting_in_the_file_is_refused() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let parts = [

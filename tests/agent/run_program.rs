@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 
-use crate::support::blocking::poll;
+use crate::support::blocking::{eventually, poll};
 use crate::support::namespace::has_passed_in_own_network;
 use crate::support::process::{ANY_PORT, Process, node, output, tidings, tidings_at, without_settings};
 use crate::support::request::request;
@@ -196,11 +196,12 @@ fn a_job_that_succeeds_is_no_outage() {
 
 #[test]
 fn a_program_changes_its_instance_with_its_token_and_keeps_its_check() {
-    let (a, listener) = (Watcher::start(), TcpListener::bind(ANY_PORT).expect("a port"));
-    let service = format!("name=web,id=a/b c,addr={},meta.old=1", listener.local_addr().expect("it is bound"));
+    let (a, reserved) = (Watcher::start(), port::reserve());
+    let service = format!("name=web,id=a/b c,addr={},meta.old=1", reserved.addr);
     let script = "echo \"told $TIDINGS_INSTANCE_ID|$TIDINGS_INSTANCE_URL|$TIDINGS_INSTANCE_TOKEN\"; read line";
     let run = a.run("r", &[&service, "--no-stall-check"], script);
     let told = after(&run, "told ");
+    let listener = TcpListener::bind(reserved.addr).expect("it is reserved");
     let [id, url, token] = told.split('|').collect::<Vec<_>>()[..] else { panic!("{told}") };
     let (addr, path) = url.strip_prefix("http://").and_then(|url| Some(url.split_at(url.find('/')?))).expect("a URL");
     let patch = |token: &str, path: &str, body: Value| request(addr, "PATCH", path, token, &body).expect("an answer").0;
@@ -264,11 +265,11 @@ fn the_default_check_finds_one_hung_worker_among_several() {
     let serve = |listener: TcpListener| std::thread::spawn(move || listener.incoming().take(10_000).for_each(drop));
     let hung = worker(ANY_PORT.parse().expect("an address"));
     let addr = hung.local_addr().expect("it is bound");
-    (0..3).for_each(|_| drop(serve(worker(addr))));
     (0..100).for_each(|_| drop(TcpStream::connect(addr)));
     let a = Watcher::start();
     let _substitute = a.run("healthy", &["web:80", "--no-check"], "read line");
     let run = a.run("r", &[&format!("name=web,addr={addr}")], "read line");
+    (0..3).for_each(|_| drop(serve(worker(addr))));
     (0..100).find(|_| run.line().contains("one of its workers hangs")).expect("it is found");
     a.wait_for_status("r", "critical");
     serve(hung);
@@ -318,9 +319,10 @@ fn a_node_that_is_the_first_process_collects_orphans_and_leaves_checks_their_cod
 
 #[test]
 fn a_job_that_has_failed_its_check_is_no_outage_either() {
-    let (a, listener) = (Watcher::start(), TcpListener::bind(ANY_PORT).expect("a port"));
-    let service = format!("name=job-service,addr={}", listener.local_addr().expect("it is bound"));
+    let (a, reserved) = (Watcher::start(), port::reserve());
+    let service = format!("name=job-service,addr={}", reserved.addr);
     let mut run = a.run("r", &[&service, "--job", "--no-stall-check"], "read line; true");
+    let listener = TcpListener::bind(reserved.addr).expect("it is reserved");
     a.wait_for_status("r", "passing");
     drop(listener);
     a.wait_for_status("r", "critical");
@@ -331,14 +333,106 @@ fn a_job_that_has_failed_its_check_is_no_outage_either() {
 }
 
 #[test]
-fn a_helper_that_does_not_know_the_stop_signal_gets_sigterm_and_an_inherited_child_gets_nothing() {
-    let script = "trap 'exit 0' WINCH; sleep 1000 & echo helper $!; read line";
-    let inner = run(&["--stop-signal", "WINCH", "--", "sh", "-c", script]);
-    let mut shell = without_settings("sh");
-    shell.args(["-c", "sleep 1000 >/dev/null & echo inherited $!; exec \"$@\"", "-"]);
-    let running = Process::start(shell.arg(inner.get_program()).args(inner.get_args()).stdin(Stdio::piped()));
-    let (inherited, helper) = (after(&running, "inherited "), after(&running, "helper "));
+fn a_daemon_is_stopped_only_if_it_descends_from_the_command() {
+    let daemon = |name| format!("setsid -f env -i sh -c 'echo {name} $$; exec sleep 1000 >/dev/null 2>&1'");
+    for (options, is_own_left) in [(&[][..], false), (&["--stop-command-only"], true)] {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let inner = run(&[options, &["--", "sh", "-c", &format!("{}; read line", daemon("own"))]].concat());
+        let wait = "for _ in $(seq 600); do [ -e go ] || sleep 0.1; done";
+        let inherited = "sleep 1000 >/dev/null & echo inherited $!";
+        let mut shell = without_settings("sh");
+        shell.args(["-c", &format!("{inherited}; ({wait}; {}) & exec \"$@\"", daemon("foreign")), "-"]);
+        shell.arg(inner.get_program()).args(inner.get_args()).current_dir(&dir);
+        let running = Process::start(shell.stdin(Stdio::piped()));
+        let [inherited, own] = ["inherited ", "own "].map(|start| after(&running, start));
+        std::fs::write(dir.path().join("go"), "").expect("it is written");
+        let foreign = after(&running, "foreign ");
+        running.signal("TERM");
+        assert_eq!(running.end().code(), Some(143));
+        let ends = |id: String| is_running(&id) && output(without_settings("kill").arg(id)).0 == Some(0);
+        assert_eq!([inherited, foreign, own].map(ends), [true, true, is_own_left]);
+    }
+}
+
+#[test]
+fn a_stopped_program_behind_a_shell_gets_the_named_signal() {
+    let script = "sh -c 'trap \"echo got; exit\" USR1; echo up $$; kill -STOP $$; read line'; true";
+    let running = Process::start(run(&["--stop-signal", "USR1", "--", "sh", "-c", script]).stdin(Stdio::piped()));
+    let stat = format!("/proc/{}/stat", after(&running, "up "));
+    eventually("it is stopped", || std::fs::read_to_string(&stat).is_ok_and(|stat| stat.contains(") T ")));
     running.signal("TERM");
-    assert_eq!((running.end().code(), is_running(&helper), is_running(&inherited)), (Some(0), false, true));
-    assert_eq!(output(without_settings("kill").arg(inherited)).0, Some(0));
+    after(&running, "got");
+    assert_eq!(running.end().code(), Some(143));
+}
+
+#[test]
+fn a_script_ends_although_it_or_its_job_ignores_the_signal() {
+    for (signal, script, code) in
+        [("INT", "sh -c 'echo up; exec sleep 100' & wait", 143), ("USR1", "trap '' USR1; echo up; read line", 8)]
+    {
+        let mut command = run(&["--stop-signal", signal, "--drain-timeout", "3s", "--", "env", "--default-signal"]);
+        let running = Process::start(command.args(["sh", "-c", script]).stdin(Stdio::piped()));
+        after(&running, "up");
+        running.signal("TERM");
+        assert_eq!(running.end().code(), Some(code), "{script}");
+    }
+}
+
+#[test]
+fn an_older_listener_gets_no_calls_until_the_program_listens_somewhere() {
+    let (a, own) = (Watcher::start(), port::reserve());
+    let older = TcpListener::bind(ANY_PORT).expect("a port");
+    let addr = older.local_addr().expect("it is bound");
+    let service = format!("name=web,addr={addr}");
+    let mut run = a.run("r", &[&service, "--no-stall-check"], &format!("read line; exec {}", server(own.addr)));
+    assert!(after(&run, "tidings: web at ").contains("gets no calls: another program had the port first"));
+
+    run.child.stdin.as_mut().expect("it is piped").write_all(b"\n").expect("it reads");
+    a.wait_for_status("r", "passing");
+    assert!(after(&run, "tidings: warning: ").contains(&own.addr.to_string()));
+
+    let _checked = a.run("checked", &[&service, "--check", &format!("tcp:{addr}")], "read line");
+    a.wait_for_status("checked", "passing");
+}
+
+#[test]
+fn a_listener_that_the_program_has_inherited_is_its_own() {
+    let (a, listener) = (Watcher::start(), TcpListener::bind(ANY_PORT).expect("a port"));
+    let service = format!("name=web,addr={}", listener.local_addr().expect("it is bound"));
+    let mut command = run(&[&service, "--name", "r", "--join", &a.seed, "--no-stall-check", "--", "sleep", "100"]);
+    let _run = Process::start(command.stdin(std::os::fd::OwnedFd::from(listener)));
+    a.wait_for_status("r", "passing");
+}
+
+#[test]
+fn a_program_on_loopback_gets_no_calls_at_another_address_whatever_its_check_says() {
+    let a = Watcher::start();
+    for name in ["tcp", "ttl"] {
+        let own = port::reserve();
+        let check =
+            if name == "tcp" { format!("tcp:{} interval=1s", own.addr) } else { "ttl:1h initial=passing".into() };
+        let service = format!("name=web,addr=127.0.0.9:{}", own.addr.port());
+        let run = a.run(name, &[&service, "--check", &check], &format!("exec {}", server(own.addr)));
+        let reason = format!("gets no calls: your program listens only on {}", own.addr);
+        let mut before = (0..100).map(|_| run.line()).take_while(|line| !line.contains(&reason));
+        assert!(before.all(|line| name == "ttl" || !line.ends_with("is healthy")));
+        a.wait_for_status(name, "critical");
+    }
+}
+
+#[test]
+fn doctor_names_a_configured_service_that_callers_do_not_reach() {
+    let (other, closed) = (Watcher::start(), port::reserve());
+    let listener = TcpListener::bind(ANY_PORT).expect("a port");
+    let own = listener.local_addr().expect("it is bound");
+    let published = [format!("127.0.0.9:{}", own.port()), closed.addr.to_string(), other.http.clone(), own.to_string()];
+    let mut command = node("b", &["--http", ANY_PORT]);
+    for (id, addr) in published.iter().enumerate() {
+        command.args(["--service", &format!("name=web,id=web-{id},addr={addr},check=tcp:{own}")]);
+    }
+    let agent = Process::start(&mut command);
+    let doctor = output(&mut tidings_at(&agent.ready("http"), &["doctor"])).1;
+    let found: Vec<&str> = doctor.lines().filter(|line| line.contains(&format!("program listens on {own}"))).collect();
+    assert!(found.len() == 3 && found[2].contains("another process"), "{doctor}");
+    assert!(found[..2].iter().all(|line| line.contains("wrong") && line.contains("refuses")), "{doctor}");
 }

@@ -1,5 +1,6 @@
 //! `/v2`, the native API. `routes` lists its operations, and `types` has their bodies.
 
+mod address_mismatches;
 mod digest;
 mod earlier_stats;
 mod event_stream;

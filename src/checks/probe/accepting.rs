@@ -151,8 +151,6 @@ impl LocalPort {
     }
 }
 
-/// The listeners that may get a connection to this address. A wildcard of IPv6 usually takes IPv4 too.
 fn listeners_for(addr: SocketAddr) -> Vec<Listener> {
-    let covers = |ip: IpAddr| ip == addr.ip() || (ip.is_unspecified() && (ip.is_ipv6() || addr.is_ipv4()));
-    listeners::tcp().into_iter().filter(|one| one.addr.port() == addr.port() && covers(one.addr.ip())).collect()
+    listeners::tcp().into_iter().filter(|one| one.covers(addr)).collect()
 }

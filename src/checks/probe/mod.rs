@@ -121,6 +121,11 @@ pub(crate) async fn run(check: &Check, listeners: &mut KnownListeners) -> Result
             CheckOutcome::critical(format!("{}: no result within {:?}", describe_target(&check.kind), check.timeout))
         }
     };
+    // The veto comes after the run, so that it knows the listener that has answered.
+    let outcome = match &check.veto {
+        Some(veto) => with_veto(outcome, call(veto).await),
+        None => outcome,
+    };
     if outcome.level != Level::Critical {
         return Ok(outcome);
     }
@@ -129,6 +134,14 @@ pub(crate) async fn run(check: &Check, listeners: &mut KnownListeners) -> Result
     match std::fs::File::open("/dev/null") {
         Err(error) if is_resource_shortage(&error) => Err(NotRun(format!("{}: {error}", describe_target(&check.kind)))),
         _ => Ok(outcome),
+    }
+}
+
+fn with_veto(outcome: CheckOutcome, veto: CheckOutcome) -> CheckOutcome {
+    match (outcome.level, veto.level) {
+        (_, Level::Critical) => veto,
+        (Level::Critical, Level::Warning) => CheckOutcome::critical(format!("{}; {}", outcome.output, veto.output)),
+        _ => outcome,
     }
 }
 

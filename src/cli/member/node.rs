@@ -21,6 +21,8 @@ use super::reload::{NodeSettings, ReloadTarget};
 use super::reload_triggers::ReloadTriggers;
 use super::restart::{self, EndSignals, Ending};
 use crate::cli::settings::config::MemberSettings;
+#[cfg(unix)]
+use crate::cli::settings::data_dir_user::{DataDirUser, note_user_of};
 use crate::cli::settings::node_args::{ControlFrom, NodeArgs};
 use crate::cli::settings::validate::validate;
 use tidings_client::exit::{CliFailure, Exit};
@@ -73,6 +75,8 @@ async fn run_until_left(
         _ = signals.stop.next() => return Ok(()),
         () = output.closed() => return Ok(()),
     };
+    #[cfg(unix)]
+    note_user_of(args.data_dir.as_deref(), DataDirUser::Node);
     tokio::select! {
         biased;
         // This waits for the disk.

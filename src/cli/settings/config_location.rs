@@ -13,6 +13,15 @@ const LOCAL_FILE: &str = "tidings.toml";
 
 /// Returns the first default location where a configuration file exists.
 pub(crate) fn find() -> Result<Option<PathBuf>, CliFailure> {
+    let found = default_places().find(|place| place.is_file());
+    if found.as_deref() == Some(Path::new(LOCAL_FILE)) {
+        check_local_file()?;
+    }
+    Ok(found)
+}
+
+/// The places at which `tidings node` looks for its file, in order.
+pub(super) fn default_places() -> impl Iterator<Item = PathBuf> {
     let home = variable("XDG_CONFIG_HOME").map(PathBuf::from);
     let home = home.or_else(|| variable("HOME").map(|home| Path::new(&home).join(".config")));
     let places = [
@@ -20,11 +29,7 @@ pub(crate) fn find() -> Result<Option<PathBuf>, CliFailure> {
         home.map(|home| home.join("tidings/tidings.toml")),
         Some(PathBuf::from("/etc/tidings/tidings.toml")),
     ];
-    let found = places.into_iter().flatten().find(|place| place.is_file());
-    if found.as_deref() == Some(Path::new(LOCAL_FILE)) {
-        check_local_file()?;
-    }
-    Ok(found)
+    places.into_iter().flatten()
 }
 
 /// Refuses `./tidings.toml` if another user may have written it. This is needed because the user has not named the

@@ -8,10 +8,11 @@ use tidings::host::machine::DEFAULT_GOSSIP;
 use tidings::identity::IdentityFiles;
 use tidings_core::grammar::parse_socket_addr;
 
+use super::data_dir_user::is_of_agent;
 use super::merge::MergedArguments;
 use super::node_args::{is_in_use, parse_bind};
 use crate::cli::settings::config_file::ConfigFile;
-use crate::cli::settings::config_location::find;
+use crate::cli::settings::config_location::{default_places, find};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::print_to_stderr;
 
@@ -69,10 +70,20 @@ fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<Result<Config
     is_in_use(UdpSocket::bind((ip, bind.port()))).then(|| beside(run, file, bind))
 }
 
-/// The file that the user has named. If an agent runs with it, and `run` has a service of its own, only the shared
+/// The file that the user has named. If it is an agent's, and `run` has a service of its own, only the shared
 /// settings are left.
 fn named_file(run: &MergedArguments, file: ConfigFile) -> Result<ConfigFile, CliFailure> {
     let has_own_service = run.is_given("service_port") || run.is_given("service");
+    if has_own_service && is_file_of_agent(&file) {
+        let agent = bind_of(&file).unwrap_or(DEFAULT_GOSSIP);
+        if agent.port() != 0 && !is_in_use(UdpSocket::bind(agent)) {
+            let taken = "tidings run takes only its shared settings, and joins that agent or its seeds";
+            let next = "a file for tidings run alone needs another path and its own data_dir";
+            let path = &file.path;
+            print_to_stderr(&format!("warning: the agent of {path:?} does not run at {agent}; {taken}; {next}\n"));
+        }
+        return beside(run, file, agent);
+    }
     match bind_of(&file) {
         Some(bind) if has_own_service && is_in_use(UdpSocket::bind(bind)) && !run.is_given("bind") => {
             beside(run, file, bind)
@@ -85,7 +96,12 @@ fn named_file(run: &MergedArguments, file: ConfigFile) -> Result<ConfigFile, Cli
     }
 }
 
-/// Recognises the file of an agent that does not run at the moment.
+/// Whether the file belongs to an agent, which need not run at the moment.
+fn is_file_of_agent(file: &ConfigFile) -> bool {
+    let is_at = |place: PathBuf| place.canonicalize().is_ok_and(|place| file.path.canonicalize().ok() == Some(place));
+    default_places().any(is_at) || value_of(file, "data_dir").is_some_and(|dir| is_of_agent(Path::new(dir)))
+}
+
 fn has_identity_of_agent(run: &MergedArguments, file: &ConfigFile) -> bool {
     let cluster = run.first("cluster").and_then(|name| name.to_str()).or_else(|| value_of(file, "cluster"));
     let (Some(dir), Some(cluster)) = (value_of(file, "identity"), cluster) else { return false };
@@ -129,8 +145,10 @@ fn beside(run: &MergedArguments, file: ConfigFile, agent: SocketAddr) -> Result<
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
         ip => ip,
     };
-    let (seeds, _) = file.values.entry("join".to_owned()).or_insert((Vec::new(), line));
-    seeds.insert(0, SocketAddr::new(seed, agent.port()).to_string());
+    if agent.port() != 0 {
+        let (seeds, _) = file.values.entry("join".to_owned()).or_insert((Vec::new(), line));
+        seeds.insert(0, SocketAddr::new(seed, agent.port()).to_string());
+    }
     // An advertised port leads to the agent.
     for advertised in file.values.get_mut("advertise").into_iter().flat_map(|(values, _)| values) {
         if let Ok(address) = parse_socket_addr(advertised, None) {

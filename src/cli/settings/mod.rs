@@ -3,6 +3,8 @@
 pub(super) mod config;
 pub(super) mod config_file;
 pub(super) mod config_location;
+#[cfg(unix)]
+pub(super) mod data_dir_user;
 pub(super) mod dns;
 pub(super) mod http;
 mod identity;

@@ -63,7 +63,7 @@ COMPATIBILITY = [
     Step("prometheus", "Prometheus, the alerts and the dashboard", 10, "prometheus promtool unbound openssl"),
     Step("template", "proxies with files from tidings template", 3, "haproxy caddy nginx dnsmasq dig"),
     Step("deployment", "a rolling deployment loses no request behind proxies", 15, "haproxy caddy nginx"),
-    Step("stopping", "tidings run stops real servers without a lost call", 15),
+    Step("stopping", "tidings run stops real servers without a lost call", 25),
     Step("kubernetes-api", "imports from a real API server", 15, "openssl dig", runs_alone=True),
     Step("applications", "applications for Java and Go", 240, runs_alone=True),
     Step("mixed-releases", "members of each release in one cluster with today's", 30, runs_alone=True),

@@ -348,3 +348,20 @@ pub struct MaintenanceRequestJson {
     #[schemars(range(min = 1, max = MAINTENANCE_MAX_MS))]
     pub for_ms: Option<u64>,
 }
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct AddressMismatchesJson {
+    /// Sorted by instance. Always empty on other systems than Linux.
+    pub mismatches: Vec<AddressMismatchJson>,
+}
+
+/// A configured instance whose callers may not reach its program.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct AddressMismatchJson {
+    /// The id of the instance.
+    pub instance: String,
+    /// Whether its published address refuses connections. Otherwise a proxy may be in front.
+    pub refused: bool,
+    /// What was found, for people.
+    pub found: String,
+}

@@ -108,6 +108,11 @@ pub struct Check {
     #[serde(skip)]
     #[doc(hidden)]
     pub finds_stalls: bool,
+    /// Called after each run. A critical result replaces that of the run, and a warning is added to a failed run's
+    /// output. With it, `tidings run` says that callers do not reach its program.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub veto: Option<Function>,
 }
 
 impl Check {
@@ -131,6 +136,7 @@ impl Check {
             port_at_member: None,
             is_of_own_program: false,
             finds_stalls: false,
+            veto: None,
         }
     }
 

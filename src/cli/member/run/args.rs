@@ -33,9 +33,9 @@ unhealthy, and why. The variables TIDINGS_INSTANCE_ID, TIDINGS_INSTANCE_URL and 
 command change its instance with PATCH.
 
 SIGTERM, SIGINT and the signal of --stop-signal start a drain: the other members confirm that they will send no new \
-work, and proxies get time to learn of it (see --drain-delay). Then the command gets the signal, and so does the \
-server behind it if the command is only a shell or another wrapper. Its other processes get the signal last, and are \
-killed after --drain-timeout. A second signal is passed on at once. SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 and SIGWINCH are \
+work, and proxies get time to learn of it (see --drain-delay). Then the command gets the signal. A program \
+decides about its children until --drain-timeout; what runs behind a shell gets the signal from tidings, the server \
+first. A second signal is passed on at once. SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 and SIGWINCH are \
 otherwise passed on at once. Ctrl-C reaches the command without a drain, unless standard input is no terminal. If the \
 member stops, the command is stopped too, and killed 10 s later.
 
@@ -45,7 +45,8 @@ cannot be run. It is 8 if the drain timed out and the command did not fail, 6 if
 and 1 or 7 if the member failed.
 
 All options of tidings node are allowed except --output, --control, --exit-on-eof, --exit-after-isolation and \
---restart-timeout, also in the environment. Other settings of a configuration file apply only if --config names it.";
+--restart-timeout, also in the environment. Other settings of a configuration file apply only if --config names it, \
+and it is not the agent's.";
 
 /// Run a command, and register its services while it runs.
 ///
@@ -64,7 +65,7 @@ pub(crate) struct RunCommandArgs {
     check: Vec<Check>,
 
     /// Register services without a check as healthy; without this option, they are healthy while their address accepts
-    /// TCP connections
+    /// TCP connections, and no service is healthy if its callers cannot reach the command
     #[arg(long, env = "TIDINGS_NO_CHECK", conflicts_with = "check", help_heading = "Services")]
     pub(super) no_check: bool,
 
@@ -79,6 +80,11 @@ pub(crate) struct RunCommandArgs {
     #[arg(long, env = "TIDINGS_STOP_SIGNAL", value_name = "SIGNAL", value_parser = parse_stop_signal)]
     #[arg(help_heading = "Services")]
     pub(super) stop_signal: Option<Signal>,
+
+    /// Signal only the command, and leave its other processes running, like KillMode=process of systemd
+    #[arg(long, env = "TIDINGS_STOP_COMMAND_ONLY", help_heading = "Services")]
+    #[allow(clippy::doc_markdown, reason = "this is the text of the help")]
+    pub(super) stop_command_only: bool,
 
     /// The command is a job: if it exits with code 0, its services are drained, and their end is no outage
     #[arg(long, env = "TIDINGS_JOB", help_heading = "Services")]

@@ -7,14 +7,18 @@ use std::time::Duration;
 use tidings_agent::checks::Level;
 use tidings_agent::services::{LocalInstance, LocalServices};
 use tidings_core::records::{Instance, InstanceStatus, Key};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep};
 
+use super::reachability::ONLY_ON_LOOPBACK;
 use crate::cli::LogFormat;
 use tidings_client::output::print_to_stderr;
 use tidings_client::output::table::printable;
 
 /// A program needs a moment until it listens. An instance that has not been healthy yet is reported after this time.
 const START_MAX: Duration = Duration::from_secs(3);
+
+/// A new output of a check counts as no change of its instance, so the outputs are polled.
+const OUTPUT_READ_EVERY: Duration = Duration::from_secs(1);
 
 /// The longest part of a check's output that is printed, in characters. The output can be a whole web page.
 const OUTPUT_CHARS_MAX: usize = 160;
@@ -32,7 +36,7 @@ pub(crate) fn tell(format: LogFormat, text: &str) {
 pub(crate) async fn report_health(services: &LocalServices, format: LogFormat) -> Infallible {
     let mut changes = services.changes();
     let started = Instant::now() + START_MAX;
-    let mut reported = BTreeMap::<Key, (InstanceStatus, bool)>::new();
+    let mut reported = BTreeMap::<Key, (InstanceStatus, bool, bool)>::new();
     loop {
         changes.mark_unchanged();
         let is_starting = Instant::now() < started;
@@ -43,15 +47,14 @@ pub(crate) async fn report_health(services: &LocalServices, format: LogFormat) -
                 InstanceStatus::Starting | InstanceStatus::Draining => true,
                 _ => is_starting && !reported.contains_key(id),
             };
-            let health = (status.clone(), is_stalled(&local.instance));
+            let health = (status.clone(), is_stalled(&local.instance), reason(&local).contains(ONLY_ON_LOOPBACK));
             if !is_expected && reported.insert(id.clone(), health.clone()) != Some(health) {
                 tell(format, &health_line(&local));
             }
         }
         tokio::select! {
             Ok(()) = changes.changed() => {}
-            () = sleep_until(started), if is_starting => {}
-            else => std::future::pending().await,
+            () = sleep(OUTPUT_READ_EVERY) => {}
         }
     }
 }

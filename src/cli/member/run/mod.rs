@@ -4,38 +4,49 @@
 mod args;
 mod health_report;
 mod program;
+mod reachability;
 mod signals;
 mod supervisor;
 mod tree;
 mod tree_stop;
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::net::IpAddr;
+use std::os::unix::process::ExitStatusExt as _;
+use std::sync::Arc;
 use std::time::Duration;
 
+use rustix::process::Signal;
 use tidings::registry::Registry;
 use tidings_agent::ProgramPort;
 use tidings_agent::checks::Check;
-use tidings_agent::services::ServiceDefinition;
+use tidings_agent::services::{Origin, ServiceDefinition};
 use tidings_core::records::Key;
 use tidings_core::view::{Status, StopReason};
 
 pub(crate) use self::args::RunCommandArgs;
 use self::health_report::tell;
 use self::program::exit_code;
+use self::reachability::{Reachability, present_listeners};
 use self::signals::ProgramSignals;
 use self::supervisor::{INTERRUPTED, ProgramEnd, Supervisor};
+use self::tree::ProcessTree;
 use super::agent::{Agent, leave_without_drain};
 use super::dev;
 use super::notify::{Notify, ProcessLifetime};
 use crate::cli::LogFormat;
 use crate::cli::settings::config::{self, MemberSettings};
+use crate::cli::settings::data_dir_user::{DataDirUser, note_user_of};
 use crate::cli::settings::node_args::{NodeArgs, instance_id};
 use crate::cli::settings::validate::validate;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// Interval of the TCP check that a service gets if it has no check.
 const LISTENS_EVERY: Duration = Duration::from_secs(1);
+
+/// The code after SIGTERM.
+const TERMINATED: u8 = 143;
 
 /// Runs until the command has ended, and returns its exit code.
 pub(crate) async fn run(
@@ -73,15 +84,13 @@ pub(crate) async fn run(
         signal = signals.before_start() => return Ok(Exit::Child(128 + u8::try_from(signal.as_raw()).unwrap_or(0))),
     };
     drop(claim);
+    note_user_of(args.node.data_dir.as_deref(), DataDirUser::Run);
     agent.check_policy(&args.node).await?;
     // The command starts anew, so what its checks found before says nothing about it.
     agent.services.discard_saved_levels();
-    if !args.no_check {
-        let member = agent.registry.peer().addr.ip();
-        args.node.service.iter_mut().for_each(|service| add_tcp_check(service, member, !args.no_stall_check));
-    }
     let servers = agent.open(plans).await?;
     let notify = Notify::start(&agent.registry, ProcessLifetime::OutlivesMember);
+    let older = present_listeners();
     let program = match prepared.start() {
         Ok(program) => program,
         Err(error) => {
@@ -91,14 +100,19 @@ pub(crate) async fn run(
             return Err(CliFailure::new(Exit::Child(exit), format!("{name}: {error}")));
         }
     };
-    agent.register_services(&args.node).await?;
-    // Dropping the set ends its task.
+    // Dropping the set ends its tasks.
     let mut serving = tokio::task::JoinSet::new();
+    for reachability in register(&mut args, &agent, &program.tree, &older).await? {
+        serving.spawn(reachability.warn(log_format));
+    }
     if let Some(port) = port {
         serving.spawn(port.serve(agent.services.clone(), ids));
     }
     tell(log_format, &joined(&args.node, &agent.registry));
-    let end = Supervisor { args: &args, agent: &agent, notify: &notify, log_format, program, signals }.run().await?;
+    let interrupted = BTreeSet::new();
+    let supervisor =
+        Supervisor { args: &args, agent: &agent, notify: &notify, log_format, program, signals, interrupted };
+    let end = supervisor.run().await?;
     if ![0, INTERRUPTED].contains(&exit_code(end.status)) && !agent.registry.gate().is_closed() {
         tell(log_format, &format!("the command has ended with {}", end.status));
     }
@@ -106,7 +120,35 @@ pub(crate) async fn run(
     leave_without_drain(&agent.registry).await;
     servers.close().await;
     agent.services.close_files().await;
-    outcome(&agent.registry, &end)
+    outcome(&agent.registry, &end, args.stop_signal)
+}
+
+/// Registers the services with their checks. `older` are the listeners from before the start of the command.
+async fn register(
+    args: &mut RunCommandArgs,
+    agent: &Agent,
+    tree: &ProcessTree,
+    older: &BTreeSet<u64>,
+) -> Result<Vec<Arc<Reachability>>, CliFailure> {
+    let mut examined = Vec::new();
+    let mut further_checks = Vec::new();
+    for service in args.node.service.iter_mut().filter(|one| !args.no_check && one.instance.address.port != 0) {
+        let older = if service.checks.is_empty() { older.clone() } else { BTreeSet::new() };
+        add_tcp_check(service, agent.registry.peer().addr.ip(), !args.no_stall_check);
+        let reachability = Reachability::new(service.instance.clone(), agent.registry.clone(), tree.clone(), older);
+        let id = instance_id(&service.instance, &args.node.name);
+        further_checks.extend(reachability.veto_checks(service).map(|check| (id, check)));
+        examined.push(reachability);
+    }
+    agent.register_services(&args.node).await?;
+    // As part of the definition, a further check would change the ids of the user's checks.
+    for (id, check) in further_checks {
+        let check = check.with_id(&format!("address:{id}"));
+        if let Err(error) = agent.services.add_check(Some(&id), check, Origin::Program).await {
+            tracing::warn!(%error, "the published address of {id} is not checked");
+        }
+    }
+    Ok(examined)
 }
 
 /// Most programs never talk to their member, so they run without the port too.
@@ -115,18 +157,20 @@ fn open_port() -> Option<ProgramPort> {
 }
 
 /// How `tidings run` ends. A failure of the member comes first, then one of the command, then one of the drain.
-fn outcome(registry: &Registry, &ProgramEnd { status, has_timed_out }: &ProgramEnd) -> Result<Exit, CliFailure> {
+fn outcome(registry: &Registry, end: &ProgramEnd, stop_signal: Option<Signal>) -> Result<Exit, CliFailure> {
+    // A shell in front of a server dies of the server's stop signal. Supervisors take only SIGTERM's code for a stop.
+    let is_stopped = stop_signal.is_some_and(|signal| end.status.signal() == Some(signal.as_raw()));
+    let code = if is_stopped && end.is_stopped_shell { TERMINATED } else { exit_code(end.status) };
     // SIGINT, SIGKILL and SIGTERM end a command on purpose. Any other signal is a crash.
-    let has_failed = ![0, 130, 137, 143].contains(&exit_code(status));
+    let has_failed = ![0, INTERRUPTED, 137, TERMINATED].contains(&code);
     match registry.status() {
         Status::Stopped(reason) if reason != StopReason::Left => Err(reason.into()),
-        _ if has_timed_out && !has_failed => {
-            let next = "give it longer with --drain-timeout";
-            let text =
-                format!("the drain timed out before all members had confirmed it and the command had ended; {next}");
+        _ if end.has_timed_out && !has_failed => {
+            let next = "give it longer with --drain-timeout, and check that it passes the signal on";
+            let text = format!("the drain timed out: the command was slow to end, or a member to confirm; {next}");
             Err(CliFailure::new(Exit::Forced, text))
         }
-        _ => Ok(Exit::Child(exit_code(status))),
+        _ => Ok(Exit::Child(code)),
     }
 }
 
@@ -148,7 +192,7 @@ fn joined(args: &NodeArgs, registry: &Registry) -> String {
 /// Adds a TCP check to a service without checks. Otherwise other members would call the service before the command has
 /// started to listen.
 fn add_tcp_check(definition: &mut ServiceDefinition, member: IpAddr, finds_stalls: bool) {
-    if definition.checks.is_empty() && definition.instance.address.port != 0 {
+    if definition.checks.is_empty() {
         let address = &definition.instance.address;
         let mut check = Check::tcp(address.published_at(member).to_string()).every(LISTENS_EVERY);
         check.port_at_member = address.host.is_wildcard().then_some(address.port);

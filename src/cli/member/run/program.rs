@@ -1,6 +1,5 @@
 //! Starts the program of `tidings run`, with what it needs to talk to its member.
 
-use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::process::ExitStatus;
@@ -10,7 +9,7 @@ use tidings_agent::ProgramPort;
 use tidings_core::records::Key;
 use tokio::process::{Child, Command};
 
-use super::tree::{self, Process, ProcessId};
+use super::tree::ProcessTree;
 
 /// The variables that tell a program of its first instance: its id, its URL, and the token for that URL.
 const INSTANCE_VARIABLES: [&str; 3] = ["TIDINGS_INSTANCE_ID", "TIDINGS_INSTANCE_URL", "TIDINGS_INSTANCE_TOKEN"];
@@ -25,9 +24,7 @@ pub(super) enum PreparedProgram {
 /// The child of `tidings run`. It is killed when this is dropped.
 pub(super) struct Program {
     pub(super) child: Child,
-    /// Its process id, which `child` forgets when it ends.
-    pub(super) id: i32,
-    inherited: BTreeSet<ProcessId>,
+    pub(super) tree: ProcessTree,
     _awaited: AwaitedChild,
 }
 
@@ -75,15 +72,12 @@ impl PreparedProgram {
 
 impl Program {
     fn spawn(mut command: Command) -> io::Result<Self> {
-        let inherited = tree::inherited_children();
-        let (child, awaited) = spawn_awaited(&mut command)?;
-        let id = child.id().expect("nothing has waited for it yet").cast_signed();
-        Ok(Self { child, id, inherited, _awaited: awaited })
-    }
-
-    /// All its processes that still run, parents first.
-    pub(super) fn processes(&self) -> Vec<Process> {
-        tree::of_program(self.id, self.child.id().is_none(), &self.inherited)
+        let ((child, awaited), tree) = ProcessTree::start(|| {
+            let (child, awaited) = spawn_awaited(&mut command)?;
+            let number = child.id().expect("nothing has waited for it yet").cast_signed();
+            Ok(((child, awaited), number))
+        })?;
+        Ok(Self { child, tree, _awaited: awaited })
     }
 }
 

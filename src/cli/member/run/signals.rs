@@ -4,7 +4,11 @@ use std::fmt::Display;
 use std::task::Poll;
 
 use rustix::process::Signal;
+#[cfg(target_os = "linux")]
+use signal_hook::iterator::{SignalsInfo, exfiltrator::WithRawSiginfo};
 use tokio::signal::unix::{self, SignalKind};
+
+use super::tree::Process;
 
 /// The signals that are caught. Each can be the stop signal.
 const CAUGHT: [(&str, Signal); 7] = [
@@ -34,25 +38,37 @@ pub(super) fn name_of(signal: Signal) -> String {
 
 /// Whether a process ignores a signal. Without `/proc`, nothing counts as ignored.
 fn is_ignored_by(process: impl Display, signal: Signal) -> bool {
-    is_in_masks(process, &["SigIgn"], signal).unwrap_or(false)
-}
-
-/// Whether a process has a handler for a signal, or waits for it in another way. Without `/proc`, each does.
-pub(super) fn is_handled_by(process: i32, signal: Signal) -> bool {
-    is_in_masks(process, &["SigCgt", "SigBlk"], signal).unwrap_or(true)
-}
-
-fn is_in_masks(process: impl Display, names: &[&str], signal: Signal) -> Option<bool> {
-    let status = std::fs::read(format!("/proc/{process}/status")).ok()?;
+    let status = std::fs::read(format!("/proc/{process}/status")).unwrap_or_default();
     let status = String::from_utf8_lossy(&status);
-    let masks = status.lines().filter_map(|line| line.split_once(':')).filter(|(name, _)| names.contains(name));
-    let all = masks.filter_map(|(_, mask)| u64::from_str_radix(mask.trim(), 16).ok()).reduce(|all, mask| all | mask)?;
-    Some((all >> (signal.as_raw() - 1)) & 1 == 1)
+    let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    mask.is_some_and(|mask| (mask >> (signal.as_raw() - 1)) & 1 == 1)
+}
+
+/// A shell keeps SIGINT from its background jobs in this way, so that signal cannot stop them.
+pub(super) fn ignores_interrupt(process: &Process) -> bool {
+    is_ignored_by(process.id.number, Signal::INT)
+}
+
+/// A signal that `tidings run` has got.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ArrivedSignal {
+    pub(super) signal: Signal,
+    /// Whether a key such as Ctrl-C has sent it, to the whole process group.
+    is_typed: bool,
+}
+
+impl ArrivedSignal {
+    pub(super) fn has_reached(self, process: &Process) -> bool {
+        self.is_typed && process.is_in_own_group()
+    }
 }
 
 /// Receives the signals for the program.
 pub(super) struct ProgramSignals {
     caught: Vec<(Signal, unix::Signal)>,
+    /// Tells who has sent SIGINT or SIGQUIT, which tokio does not.
+    #[cfg(target_os = "linux")]
+    senders: SignalsInfo<WithRawSiginfo>,
     stop_signal: Option<Signal>,
     /// A shell starts its background jobs so, to keep Ctrl-C from them.
     was_interrupt_ignored: bool,
@@ -62,17 +78,35 @@ impl ProgramSignals {
     pub(super) fn install(stop_signal: Option<Signal>) -> std::io::Result<Self> {
         let was_interrupt_ignored = is_ignored_by("self", Signal::INT);
         let catch = |&(_, signal): &(_, Signal)| Ok((signal, unix::signal(SignalKind::from_raw(signal.as_raw()))?));
-        let caught = CAUGHT.iter().map(catch).collect::<std::io::Result<_>>()?;
-        Ok(Self { caught, stop_signal, was_interrupt_ignored })
+        Ok(Self {
+            // Handlers run in the order of their registration, so the sender is known when tokio reports a signal.
+            #[cfg(target_os = "linux")]
+            senders: SignalsInfo::new([Signal::INT.as_raw(), Signal::QUIT.as_raw()])?,
+            caught: CAUGHT.iter().map(catch).collect::<std::io::Result<_>>()?,
+            stop_signal,
+            was_interrupt_ignored,
+        })
     }
 
-    pub(super) async fn next(&mut self) -> Signal {
-        std::future::poll_fn(|context| {
+    pub(super) async fn next(&mut self) -> ArrivedSignal {
+        let signal = std::future::poll_fn(|context| {
             let mut all = self.caught.iter_mut();
             let arrived = all.find_map(|(signal, caught)| caught.poll_recv(context).is_ready().then_some(*signal));
             arrived.map_or(Poll::Pending, Poll::Ready)
         })
-        .await
+        .await;
+        ArrivedSignal { signal, is_typed: [Signal::INT, Signal::QUIT].contains(&signal) && self.is_from_terminal() }
+    }
+
+    #[cfg(target_os = "linux")]
+    fn is_from_terminal(&mut self) -> bool {
+        self.senders.pending().last().is_some_and(|sender| sender.si_code == nix::libc::SI_KERNEL)
+    }
+
+    /// Other systems do not name the sender reliably.
+    #[cfg(not(target_os = "linux"))]
+    fn is_from_terminal(&mut self) -> bool {
+        std::io::IsTerminal::is_terminal(&std::io::stdin())
     }
 
     /// Whether a signal stops the program with this id. SIGINT does not, if it is still ignored as it was at the start.
@@ -89,7 +123,7 @@ impl ProgramSignals {
     /// Waits for a signal that stops the program. Drops the others, because the program has not started yet.
     pub(super) async fn before_start(&mut self) -> Signal {
         loop {
-            let signal = self.next().await;
+            let signal = self.next().await.signal;
             if self.stops(signal, None) {
                 return signal;
             }

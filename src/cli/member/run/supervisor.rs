@@ -1,5 +1,6 @@
 //! Watches the program of `tidings run`, and ends it together with its member: the drain comes first, then the signal.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::os::unix::process::ExitStatusExt as _;
 use std::pin::pin;
@@ -16,12 +17,13 @@ use tokio::time::{Instant, sleep, timeout};
 use super::args::RunCommandArgs;
 use super::health_report::{report_health, tell};
 use super::program::{Program, exit_code};
-use super::signals::{ProgramSignals, is_handled_by, name_of};
-use super::tree::{self, Process, Servers};
-use super::tree_stop::{ChildProcess, KILL_AFTER, TreeStop};
+use super::signals::{ArrivedSignal, ProgramSignals, ignores_interrupt, name_of};
+use super::tree::{self, Process, ProcessId};
+use super::tree_stop::{KILL_AFTER, TreeStop};
 use crate::cli::LogFormat;
 use crate::cli::member::agent::{Agent, LEAVE_WAIT_MAX};
 use crate::cli::member::notify::Notify;
+use crate::cli::settings::node_args::NodeArgs;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// The time that gossip gets to spread how the program has ended. Members ignore it after the leave message.
@@ -43,6 +45,8 @@ pub(super) struct Supervisor<'a> {
     pub(super) log_format: LogFormat,
     pub(super) program: Program,
     pub(super) signals: ProgramSignals,
+    /// The processes that have got their stop signal from the terminal.
+    pub(super) interrupted: BTreeSet<ProcessId>,
 }
 
 /// How the program has ended.
@@ -50,11 +54,13 @@ pub(super) struct ProgramEnd {
     pub(super) status: ExitStatus,
     /// Whether it was told to stop, and did not end in time.
     pub(super) has_timed_out: bool,
+    /// Whether the command was a shell that was told to stop.
+    pub(super) is_stopped_shell: bool,
 }
 
 /// What begins the end.
 enum EndCause {
-    Signal(Signal),
+    Signal(ArrivedSignal),
     ChildEnded(ExitStatus),
     /// The member is drained over HTTP, or has stopped.
     MemberEnds,
@@ -74,16 +80,18 @@ impl Supervisor<'_> {
         let registry = &self.agent.registry;
         // The running command counts as work, so a drain waits until it has ended.
         let pass = registry.gate().task();
-        let status = match self.wait_for_cause().await? {
+        let cause = self.wait_for_cause().await?;
+        let is_stopped_shell = self.processes().iter().any(|one| self.is_command(one) && one.is_shell);
+        let status = match cause {
             EndCause::Signal(signal) => self.drain_and_stop(signal, pass).await?,
             EndCause::MemberEnds => self.end_with_member().await?,
             EndCause::ChildEnded(status) => {
                 drop(pass);
                 self.after_own_end(status).await?;
-                return Ok(ProgramEnd { status, has_timed_out: false });
+                return Ok(ProgramEnd { status, has_timed_out: false, is_stopped_shell });
             }
         };
-        Ok(ProgramEnd { status, has_timed_out: registry.seam().has_drain_timed_out() })
+        Ok(ProgramEnd { status, has_timed_out: registry.seam().has_drain_timed_out(), is_stopped_shell })
     }
 
     /// Passes signals on and reports the program's health until the end begins.
@@ -92,9 +100,9 @@ impl Supervisor<'_> {
         loop {
             tokio::select! {
                 biased;
-                signal = self.signals.next() => match self.signals.stops(signal, self.program.child.id()) {
-                    true => return Ok(EndCause::Signal(signal)),
-                    false => tree::send(self.program.id, signal),
+                arrived = self.signals.next() => match self.signals.stops(arrived.signal, self.program.child.id()) {
+                    true => return Ok(EndCause::Signal(arrived)),
+                    false => self.pass_on(arrived, |one| self.is_command(one)),
                 },
                 status = self.program.child.wait() => return waited(status).map(EndCause::ChildEnded),
                 // The gate also closes when the member stops.
@@ -105,7 +113,8 @@ impl Supervisor<'_> {
     }
 
     /// Drains the member. The program gets its signal when no new calls come.
-    async fn drain_and_stop(&mut self, arrived: Signal, pass: impl Sized) -> Result<ExitStatus, CliFailure> {
+    async fn drain_and_stop(&mut self, arrived: ArrivedSignal, pass: impl Sized) -> Result<ExitStatus, CliFailure> {
+        self.note_interrupted(arrived);
         let (registry, delay, limit) = (&self.agent.registry, self.args.node.drain_delay, self.args.node.drain_timeout);
         // The limit applies to the listen queue, and again to the program.
         self.notify.stopping(delay + 2 * limit + KILL_AFTER + LEAVE_WAIT_MAX);
@@ -125,7 +134,7 @@ impl Supervisor<'_> {
                 registry.gate().closed().await;
             }
         };
-        let (signal, kills_all) = (self.signals.graceful(arrived), std::future::pending::<Infallible>());
+        let (signal, kills_all) = (self.signals.graceful(arrived.signal), std::future::pending::<Infallible>());
         let mut stop = pin!(self.stop(StopPlan { signal, is_time, kills_all, timed_out: Some(&timed_out) }));
         let status = tokio::select! {
             biased;
@@ -167,7 +176,7 @@ impl Supervisor<'_> {
             let (signal, kills_all) = (self.signals.graceful(Signal::TERM), std::future::pending::<Infallible>());
             return self.stop(StopPlan { signal, is_time: async {}, kills_all, timed_out: None }).await.map(drop);
         }
-        let left = self.program.processes();
+        let left = self.processes();
         if !left.is_empty() {
             let next = "start the server in the foreground, so that it stays registered";
             self.tell(&format!(
@@ -189,21 +198,20 @@ impl Supervisor<'_> {
                 ended = self.program.child.wait(), if status.is_none() => status = Some(waited(ended)?),
                 _ = &mut is_time, if !has_begun => has_begun = true,
                 _ = &mut kills_all, if !is_killing_all => is_killing_all = true,
-                arrived = self.signals.next() => match (self.signals.stops(arrived, self.program.child.id()), &stop) {
-                    (true, None) => {
-                        self.agent.registry.seam().skip_drain_delay();
-                        (signal, has_begun) = (self.signals.graceful(arrived), true);
-                    }
-                    (true, Some(stop)) => {
-                        let tree = self.program.processes();
-                        tree.iter().filter(|one| stop.has_told(one)).for_each(|one| tree::send(one.id.number, arrived));
-                    }
-                    (false, _) if status.is_none() => tree::send(self.program.id, arrived),
-                    (false, _) => {}
+                arrived = self.signals.next() => if !self.signals.stops(arrived.signal, self.program.child.id()) {
+                    self.pass_on(arrived, |one| self.is_command(one));
+                } else if let Some(stop) = &stop {
+                    self.pass_on(arrived, |one| stop.gets_further_signal(one));
+                    self.note_interrupted(arrived);
+                } else {
+                    self.pass_on(arrived, |one| self.is_command(one) && self.interrupted.contains(&one.id));
+                    self.note_interrupted(arrived);
+                    self.agent.registry.seam().skip_drain_delay();
+                    (signal, has_begun) = (self.signals.graceful(arrived.signal), true);
                 },
-                () = sleep(LOOK_EVERY), if has_begun || status.is_some() => {}
+                () = sleep(LOOK_EVERY) => {}
             }
-            let (tree, now) = (self.program.processes(), Instant::now());
+            let (tree, now) = (self.processes(), Instant::now());
             if let Some(status) = status
                 && stop.as_ref().map_or(tree.is_empty(), |stop| stop.is_over(&tree, now))
             {
@@ -213,32 +221,50 @@ impl Supervisor<'_> {
                 return Ok(status);
             }
             if has_begun {
-                let stop = stop.get_or_insert_with(|| self.begin_stop(&tree, now, signal));
-                stop.follow_servers(now, || self.servers(&tree));
-                let step = stop.step(&tree, now, is_killing_all);
-                step.to_tell.iter().for_each(|process| self.send_stop_signal(process.id.number, signal, stop));
+                let NodeArgs { service: services, drain_timeout, .. } = &self.args.node;
+                let ports: Vec<u16> = services.iter().map(|service| service.instance.address.port).collect();
+                let stop =
+                    stop.get_or_insert_with(|| TreeStop::new(self.program.tree.command, signal, now, *drain_timeout));
+                stop.observe(&tree, now, || tree::listening_at(&tree, &ports));
+                let step = stop.step(now, is_killing_all);
+                for process in step.to_tell.iter().filter(|one| !self.interrupted.contains(&one.id)) {
+                    let is_in_vain = signal == Signal::INT && self.is_background_job(process);
+                    tree::send(process.id.number, if is_in_vain { Signal::TERM } else { signal });
+                }
                 self.kill(&step.to_kill, signal).await;
-                plan.timed_out.filter(|_| stop.has_timed_out(&tree, now)).inspect(|event| event.notify_one());
+                plan.timed_out.filter(|_| stop.has_timed_out(now)).inspect(|event| event.notify_one());
+            }
+            for process in tree.iter().filter(|one| one.is_stopped) {
+                tree::send(process.id.number, Signal::CONT);
             }
         }
     }
 
-    fn begin_stop(&self, tree: &[Process], now: Instant, signal: Signal) -> TreeStop {
-        let (number, runs) = (self.program.id, self.program.child.id().is_some());
-        let may_forward = runs && is_handled_by(number, signal);
-        let child = ChildProcess { number, may_forward, is_shell: tree::is_shell(number) };
-        TreeStop::new(tree, child, self.servers(tree), now, self.args.node.drain_timeout)
+    /// The processes that may get a signal.
+    fn processes(&self) -> Vec<Process> {
+        let all = self.program.tree.processes().into_iter();
+        all.filter(|one| !self.args.stop_command_only || self.is_command(one)).collect()
     }
 
-    fn servers(&self, tree: &[Process]) -> Servers {
-        let ports: Vec<u16> = self.args.node.service.iter().map(|service| service.instance.address.port).collect();
-        tree::servers(tree, &ports)
+    fn is_command(&self, process: &Process) -> bool {
+        process.id.number == self.program.tree.command
     }
 
-    /// A wrapper or a helper that does not know the server's signal would ignore it, or dump core. It gets SIGTERM.
-    fn send_stop_signal(&self, number: i32, signal: Signal, stop: &TreeStop) {
-        let is_the_program = number == self.program.id && !stop.is_child_a_wrapper();
-        tree::send(number, if is_the_program || is_handled_by(number, signal) { signal } else { Signal::TERM });
+    fn is_background_job(&self, process: &Process) -> bool {
+        !self.is_command(process) && ignores_interrupt(process)
+    }
+
+    fn note_interrupted(&mut self, arrived: ArrivedSignal) {
+        let reached =
+            self.processes().into_iter().filter(|one| arrived.has_reached(one) && !self.is_background_job(one));
+        let reached: Vec<ProcessId> = reached.map(|one| one.id).collect();
+        self.interrupted.extend(reached);
+    }
+
+    fn pass_on(&self, arrived: ArrivedSignal, is_meant: impl Fn(&Process) -> bool) {
+        for process in self.processes().iter().filter(|one| is_meant(one) && !arrived.has_reached(one)) {
+            tree::send(process.id.number, arrived.signal);
+        }
     }
 
     /// Kills these processes, and says so to the user and to the cluster.

@@ -1,95 +1,134 @@
-//! The processes of a program: its first one and all that descend from it. `tidings run` adopts those whose parent has
-//! ended, so all are its descendants. Without `/proc`, only the program's process group is known.
+//! The processes of a program: its command and all that descend from it. Without `/proc`, only the command and its
+//! process group are known.
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::IsTerminal as _;
+use std::path::PathBuf;
 
-use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
-use tidings::host::command::awaited_children;
-use tidings_agent::listeners::{self, Listener};
-
-/// The kernel's flag of a process that was forked, and has started no other program since.
-const FORKED_WITHOUT_EXEC: u64 = 0x40;
+use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process, test_kill_process_group};
+use tidings_agent::listeners;
+use tidings_core::collect::CollectTree as _;
 
 /// The programs that are shells.
-const SHELLS: [&str; 7] = ["sh", "bash", "dash", "ash", "busybox", "zsh", "ksh"];
+const SHELLS: [&str; 6] = ["sh", "bash", "dash", "ash", "zsh", "ksh"];
+
+/// Linux does not say where an orphan comes from, so the command gets a mark: this bit of its `coredump_filter` is
+/// flipped. Unlike a variable or a process group, it survives `env -i`, `setsid` and a new process title. The bit only
+/// decides whether a core dump has the private pages of persistent memory; see core(5).
+const MARK: u32 = 1 << 7;
 
 /// A process. The time of its start tells it from a later one with the same number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub(super) struct ProcessId {
     /// A negative number stands for a whole process group.
     pub(super) number: i32,
     pub(super) started: u64,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Process {
     pub(super) id: ProcessId,
     pub(super) parent: i32,
     pub(super) name: String,
-    /// Whether it runs the code of its parent, as the worker of a server does.
-    pub(super) is_fork: bool,
+    pub(super) group: i32,
+    pub(super) is_stopped: bool,
+    /// The mask of the signals for which it has a handler.
+    pub(super) handlers: u64,
+    pub(super) is_shell: bool,
+    /// Whether its standard input is a pipe that the program has made.
+    pub(super) reads_pipe: bool,
 }
 
-/// Who listens where in a tree.
-#[derive(Clone, Default, Debug)]
-pub(super) struct Servers {
-    /// The processes that listen, without their workers.
-    pub(super) masters: BTreeSet<ProcessId>,
-    /// Each process that listens, with each of its sockets.
-    pub(super) sockets: BTreeSet<(ProcessId, u64)>,
-}
-
-/// The children that this process has already, because a script has started them before its `exec`.
-pub(super) fn inherited_children() -> BTreeSet<ProcessId> {
-    let (own, mut children) = (std::process::id().cast_signed(), BTreeSet::new());
-    children.extend(all_processes(own).into_iter().flatten().filter(|one| one.parent == own).map(|one| one.id));
-    children
-}
-
-/// The processes of the program whose first one has this number, parents first. `has_ended` says whether the first
-/// one was collected.
-pub(super) fn of_program(first: i32, has_ended: bool, inherited: &BTreeSet<ProcessId>) -> Vec<Process> {
-    let own = std::process::id().cast_signed();
-    let Some(mut others) = all_processes(own) else { return without_proc(first, has_ended) };
-    // Such as the commands of checks.
-    let awaited = awaited_children();
-    let is_foreign = |id: &ProcessId| inherited.contains(id) || awaited.contains(&id.number.cast_unsigned());
-    others.retain(|one| one.id.number == first || !is_foreign(&one.id));
-    let (mut tree, mut parents) = (Vec::new(), BTreeSet::from([own]));
-    while !parents.is_empty() {
-        let children: Vec<Process> = others.extract_if(.., |one| parents.contains(&one.parent)).collect();
-        parents.clear();
-        parents.extend(children.iter().map(|one| one.id.number));
-        tree.extend(children);
+impl Process {
+    pub(super) fn handles(&self, signal: Signal) -> bool {
+        (self.handlers >> (signal.as_raw() - 1)) & 1 == 1
     }
-    tree
-}
 
-/// The processes that listen at these ports, or else at any port.
-pub(super) fn servers(tree: &[Process], ports: &[u16]) -> Servers {
-    // All processes inherit the sockets of `tidings run`, so having one does not make a process a server.
-    let passed_on = sockets_of(std::process::id().cast_signed());
-    let tcp = listeners::tcp();
-    let mut at_ports = [tcp.clone(), listeners::udp()].concat();
-    at_ports.retain(|listener| ports.contains(&listener.addr.port()));
-    let held: Vec<BTreeSet<u64>> = tree.iter().map(|one| &sockets_of(one.id.number) - &passed_on).collect();
-    let holders = |listeners: &[Listener]| {
-        let mut sockets = BTreeSet::new();
-        for (process, held) in tree.iter().zip(&held) {
-            sockets.extend(listeners.iter().filter(|one| held.contains(&one.inode)).map(|one| (process.id, one.inode)));
+    /// Whether it gets the same signals from a terminal as `tidings run`.
+    pub(super) fn is_in_own_group(&self) -> bool {
+        match self.id.started {
+            // Without `/proc`, this follows from how the command was started.
+            0 => std::io::stdin().is_terminal(),
+            _ => read(own_number()).is_some_and(|own| own.group == self.group),
         }
-        sockets
-    };
-    let sockets = Some(holders(&at_ports)).filter(|found| !found.is_empty()).unwrap_or_else(|| holders(&tcp));
-    let listening: Vec<&Process> = tree.iter().filter(|one| sockets.iter().any(|(id, _)| *id == one.id)).collect();
-    Servers { masters: masters(tree, &listening), sockets }
+    }
 }
 
-/// A shell runs a trap only after the command that it waits for has ended.
-pub(super) fn is_shell(number: i32) -> bool {
-    let program = fs::read_link(format!("/proc/{number}/exe")).unwrap_or_default();
-    program.file_name().is_some_and(|name| SHELLS.iter().any(|shell| name == *shell))
+/// Finds the processes of one command.
+#[derive(Clone, Debug)]
+pub(super) struct ProcessTree {
+    pub(super) command: i32,
+    group: Option<i32>,
+    /// The value of the bit [`MARK`] in its processes, if it could be set.
+    mark: Option<u32>,
+}
+
+impl ProcessTree {
+    /// Has `spawn` start the command, and return it with its number.
+    pub(super) fn start<T>(spawn: impl FnOnce() -> std::io::Result<(T, i32)>) -> std::io::Result<(T, Self)> {
+        let set = |filter: u32| fs::write("/proc/self/coredump_filter", format!("{filter:#x}")).is_ok();
+        let original = core_filter(own_number()).filter(|original| set(original ^ MARK));
+        let spawned = spawn();
+        let mark = original.filter(|original| set(*original)).map(|original| !original & MARK);
+        spawned.map(|(child, command)| (child, Self { command, group: read(command).map(|one| one.group), mark }))
+    }
+
+    /// Those that still run, parents first.
+    pub(super) fn processes(&self) -> Vec<Process> {
+        let Some(numbers) = listeners::processes() else { return self.without_proc() };
+        let mut others: Vec<Process> = numbers.into_iter().filter_map(read).collect();
+        let mut level: Vec<_> = others.extract_if(.., |one| one.parent == own_number() && self.owns(one)).collect();
+        let mut tree = Vec::new();
+        while !level.is_empty() {
+            let parents: BTreeSet<i32> = level.iter().map(|one| one.id.number).collect_tree();
+            tree.extend(level.into_iter().map(with_details));
+            level = others.extract_if(.., |one| parents.contains(&one.parent)).collect();
+        }
+        tree
+    }
+
+    /// The inodes of their sockets; `None` if any are hidden.
+    pub(super) fn sockets(&self) -> Option<BTreeSet<u64>> {
+        listeners::processes()?;
+        let held: Option<Vec<_>> = self.processes().iter().map(|one| listeners::sockets_of(one.id.number)).collect();
+        Some(held?.into_iter().flatten().collect_tree())
+    }
+
+    /// Whether a child of `tidings run` is the command, or one of its orphans.
+    fn owns(&self, child: &Process) -> bool {
+        match self.mark.zip(core_filter(child.id.number)) {
+            _ if child.id.number == self.command || child.group == self.command => true,
+            Some((mark, filter)) => filter & MARK == mark,
+            None => Some(child.group) == self.group,
+        }
+    }
+
+    /// The command, and after its end what is left of its group.
+    fn without_proc(&self) -> Vec<Process> {
+        let (number, name) = match Pid::from_raw(self.command) {
+            Some(pid) if test_kill_process(pid).is_ok() => (self.command, "the command"),
+            Some(pid) if test_kill_process_group(pid).is_ok() => (-self.command, "the process group"),
+            _ => return Vec::new(),
+        };
+        let id = ProcessId { number, started: 0 };
+        // It may be stopped, and SIGCONT does no harm if it is not.
+        vec![Process { id, name: name.to_owned(), is_stopped: true, ..Process::default() }]
+    }
+}
+
+/// The processes that listen at one of these ports.
+pub(super) fn listening_at(tree: &[Process], ports: &[u16]) -> BTreeSet<ProcessId> {
+    let sockets = |number| listeners::sockets_of(number).unwrap_or_default();
+    let all = listeners::tcp().into_iter().chain(listeners::udp());
+    let at_ports: BTreeSet<u64> =
+        all.filter(|one| ports.contains(&one.addr.port())).map(|one| one.inode).collect_tree();
+    // All processes inherit the sockets of `tidings run`, so having one of those says nothing.
+    let opened = &at_ports - &sockets(own_number());
+    tree.iter()
+        .map(|one| one.id)
+        .filter(|id| !opened.is_empty() && !sockets(id.number).is_disjoint(&opened))
+        .collect_tree()
 }
 
 /// Sends a signal. That fails if the process has just ended, or belongs to another user.
@@ -105,30 +144,30 @@ pub(super) fn in_words(processes: &[Process]) -> String {
     first.unwrap_or_default() + &more.unwrap_or_default()
 }
 
-/// The topmost processes above these listeners. A master need not listen itself, if its workers use `SO_REUSEPORT`.
-fn masters(tree: &[Process], listening: &[&Process]) -> BTreeSet<ProcessId> {
-    let parent = |process: &&Process| tree.iter().find(|other| other.id.number == process.parent);
-    let mut found = Vec::new();
-    for listener in listening {
-        let mut line = std::iter::successors(Some(*listener), parent);
-        found.extend(line.find(|one| !one.is_fork || parent(one).is_none()));
-    }
-    let is_below_another =
-        |one: &&Process| std::iter::successors(parent(one), parent).any(|above| found.contains(&above));
-    let mut masters = BTreeSet::new();
-    masters.extend(found.iter().filter(|one| !is_below_another(one)).map(|one| one.id));
-    masters
+fn own_number() -> i32 {
+    std::process::id().cast_signed()
 }
 
-/// `None` if there is no `/proc`, or it shows the numbers of another PID namespace.
-fn all_processes(own: i32) -> Option<Vec<Process>> {
-    if fs::read_link("/proc/self").ok()?.to_str()?.parse() != Ok(own) {
-        return None;
-    }
-    let numbers = fs::read_dir("/proc").ok()?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
-    let read =
-        |number: i32| parse_stat(number, &String::from_utf8_lossy(&fs::read(format!("/proc/{number}/stat")).ok()?));
-    Some(numbers.filter_map(read).collect())
+fn text_of(number: i32, file: &str) -> Option<String> {
+    Some(String::from_utf8_lossy(&fs::read(format!("/proc/{number}/{file}")).ok()?).into_owned())
+}
+
+fn core_filter(number: i32) -> Option<u32> {
+    u32::from_str_radix(text_of(number, "coredump_filter")?.trim(), 16).ok()
+}
+
+fn read(number: i32) -> Option<Process> {
+    parse_stat(number, &text_of(number, "stat")?)
+}
+
+fn with_details(process: Process) -> Process {
+    let words = text_of(process.id.number, "cmdline").unwrap_or_default();
+    let program = words.split('\0').filter_map(|word| word.rsplit('/').next()).find(|name| *name != "busybox");
+    // The name of a login shell begins with a hyphen.
+    let is_shell = program.is_some_and(|name| SHELLS.contains(&name.trim_start_matches('-')));
+    let input = |number| fs::read_link(format!("/proc/{number}/fd/0")).ok();
+    let is_new_pipe = |path: PathBuf| path.to_string_lossy().starts_with("pipe:") && Some(path) != input(own_number());
+    Process { is_shell, reads_pipe: input(process.id.number).is_some_and(is_new_pipe), ..process }
 }
 
 /// Reads `/proc/PID/stat`, which proc_pid_stat(5) describes. `None` for a process that has ended.
@@ -136,68 +175,35 @@ fn parse_stat(number: i32, stat: &str) -> Option<Process> {
     let (name, rest) = stat.split_once('(')?.1.rsplit_once(") ")?;
     let fields: Vec<&str> = rest.split(' ').collect();
     let field = |position: usize| fields.get(position - 3).copied();
-    let (state, parent, flags, threads, started) = (field(3)?, field(4)?, field(9)?, field(20)?, field(22)?);
     // A process whose first thread has ended shows as a zombie too.
-    if matches!(state, "Z" | "X") && threads.parse::<u32>().ok()? <= 1 {
+    if matches!(field(3)?, "Z" | "X") && field(20)?.parse::<u32>().ok()? <= 1 {
         return None;
     }
     Some(Process {
-        id: ProcessId { number, started: started.parse().ok()? },
-        parent: parent.parse().ok()?,
+        id: ProcessId { number, started: field(22)?.parse().ok()? },
+        parent: field(4)?.parse().ok()?,
         name: name.to_owned(),
-        is_fork: flags.parse::<u64>().ok()? & FORKED_WITHOUT_EXEC != 0,
+        group: field(5)?.parse().ok()?,
+        is_stopped: field(3)? == "T",
+        handlers: field(34)?.parse().ok()?,
+        ..Process::default()
     })
 }
 
-/// The inodes of a process's sockets. Those of another user's process are hidden.
-fn sockets_of(number: i32) -> BTreeSet<u64> {
-    let descriptors = fs::read_dir(format!("/proc/{number}/fd")).into_iter().flatten().flatten();
-    let inode = |target: &str| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse::<u64>().ok();
-    let mut inodes = BTreeSet::new();
-    inodes.extend(descriptors.filter_map(|entry| inode(fs::read_link(entry.path()).ok()?.to_str()?)));
-    inodes
-}
-
-/// The first process, and after its end what is left of its group.
-fn without_proc(first: i32, has_ended: bool) -> Vec<Process> {
-    let (number, name) = if has_ended { (-first, "the process group") } else { (first, "the command") };
-    let exists = !has_ended || Pid::from_raw(first).is_some_and(|group| test_kill_process_group(group).is_ok());
-    let process = Process { id: ProcessId { number, started: 0 }, parent: 0, name: name.to_owned(), is_fork: false };
-    exists.then_some(process).into_iter().collect()
-}
-
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use proptest::prelude::*;
 
     use super::*;
-
-    pub(in crate::cli::member::run) fn process(number: i32, parent: i32) -> Process {
-        Process { id: ProcessId { number, started: 0 }, parent, name: "p".to_owned(), is_fork: false }
-    }
-
-    #[test]
-    fn a_server_is_the_master_of_the_processes_that_listen() {
-        let worker = |number, parent| Process { is_fork: true, ..process(number, parent) };
-        // A shell, a master with two forked workers and a spawned one, and a daemon that was adopted.
-        let tree = [process(2, 1), process(3, 2), worker(4, 3), worker(5, 3), process(6, 3), worker(7, 1)];
-        let found = |listening: &[usize]| -> Vec<i32> {
-            let listening: Vec<&Process> = listening.iter().map(|number| &tree[number - 2]).collect();
-            masters(&tree, &listening).iter().map(|id| id.number).collect()
-        };
-        assert_eq!(found(&[3, 4, 5, 6]), [3]);
-        assert_eq!(found(&[4, 5]), [3]);
-        assert_eq!(found(&[6, 7]), [6, 7]);
-        assert_eq!(found(&[2, 3]), [2]);
-    }
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..Default::default() })]
 
         #[test]
-        fn any_name_reads_back_and_no_damage_causes_a_panic(name in "[() Z0-9\nä]{0,15}", started: u64, cut in 0..80_usize) {
-            let stat = format!("9 ({name}) S 7 9 9 0 -1 4194368 0 0 0 0 0 0 0 0 20 0 1 0 {started} 0 0\n");
-            let expected = Process { id: ProcessId { number: 9, started }, parent: 7, name, is_fork: true };
+        fn a_name_reads_back_and_no_damage_panics(name in "[() Z0-9\nä]{0,15}", started: u64, cut in 0..120_usize) {
+            let stat = format!("9 ({name}) S 7 8 9 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 {started}{} 6 0\n", " 0".repeat(11));
+            let id = ProcessId { number: 9, started };
+            let expected = Process { id, parent: 7, name, group: 8, handlers: 6, ..Process::default() };
             prop_assert_eq!(parse_stat(9, &stat), Some(expected));
             prop_assert_eq!(parse_stat(9, &stat.replace(") S 7", ") Z 7")), None);
             parse_stat(9, &stat.chars().take(cut).collect::<String>());

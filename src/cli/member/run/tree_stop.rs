@@ -1,270 +1,228 @@
 //! Decides which process of a program gets the stop signal when, and which is killed. It sends nothing itself.
 //!
-//! The child and the servers get the signal first, so that each can stop its own workers. The rest gets it once the
-//! servers have ended, because they may need it until then, as they do the reader of their log.
+//! The command gets the signal first. Until the timeout, a running program decides about its children. The processes
+//! about which none decides get the signal in three [turns](StopTurn), each process once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use rustix::process::Signal;
+use tidings_core::collect::CollectTree as _;
 use tokio::time::Instant;
 
-use super::tree::{Process, ProcessId, Servers};
+use super::tree::{Process, ProcessId};
 
-/// The time that a server gets beyond the drain's timeout if its wrapper has ended, and that the whole program gets
+/// The time that a server gets beyond the drain's timeout if the command has ended, and that the whole program gets
 /// once its member has stopped.
 pub(super) const KILL_AFTER: Duration = Duration::from_secs(10);
 
-/// The time in which a wrapper may pass the signal on. Many servers take a second signal for a forced stop.
-const FORWARDS_WITHIN: Duration = Duration::from_secs(1);
-
-/// The time in which the rest may end by itself. The reader of a pipe needs it to write its last lines.
-const REST_WAITS: Duration = Duration::from_millis(500);
-
-/// The least time between the stop signal and SIGKILL.
-const KILL_AFTER_MIN: Duration = Duration::from_secs(1);
+/// The time in which a process may react before its next signal: to one that a script has forwarded, to the end of its
+/// input, or to the stop signal.
+const GRACE: Duration = Duration::from_secs(1);
 
 /// A process that outlives SIGKILL by this long belongs to another user, or hangs in the kernel.
 const GIVEN_UP_AFTER: Duration = Duration::from_secs(2);
 
-/// The child of `tidings run` at the beginning of a stop.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ChildProcess {
-    pub(super) number: i32,
-    /// Whether it handles the signal, and so may pass it on to its server.
-    pub(super) may_forward: bool,
-    pub(super) is_shell: bool,
+/// A turn begins when the programs of the earlier ones have ended, because they may need the later ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum StopTurn {
+    Server,
+    Other,
+    PipeReader,
+}
+
+/// What a stop remembers of a process.
+#[derive(Default, Debug)]
+struct StopProgress {
+    /// Whether it has started after the signal, as a cleanup does.
+    is_new: bool,
+    /// Whether it has had a handler for the signal. A script often removes its trap while that runs.
+    has_handler: bool,
+    /// How many processes have the port of a service, among it and its descendants: now, and at most.
+    listening: usize,
+    listening_max: usize,
+    due_at: Option<Instant>,
+    told_at: Option<Instant>,
+    killed_at: Option<Instant>,
 }
 
 /// The stop of one program.
 #[derive(Debug)]
 pub(super) struct TreeStop {
-    child: ChildProcess,
-    servers: Servers,
-    /// When the servers get the signal; `None` once that is decided.
-    servers_due_at: Option<Instant>,
-    /// Whether the servers have begun to stop without a signal from here.
-    was_forwarded: bool,
-    /// The processes from before the stop. A later one may be a wrapper's cleanup.
-    earlier: BTreeSet<ProcessId>,
-    times_out_at: Instant,
-    /// When the servers had ended, or the child if none is known.
-    served_until: Option<Instant>,
-    told: BTreeMap<ProcessId, Instant>,
-    killed: BTreeMap<ProcessId, Instant>,
+    command: i32,
+    signal: Signal,
+    began: Instant,
+    timeout: Duration,
+    ports_due_at: Instant,
+    has_server: bool,
+    /// Whether the command may have passed the signal on. Only a shell without a trap cannot.
+    may_forward: bool,
+    progress: BTreeMap<ProcessId, StopProgress>,
+    running: BTreeMap<i32, Process>,
 }
 
 /// What to do now.
-#[derive(Default, PartialEq, Eq, Debug)]
+#[derive(Default, Debug)]
 pub(super) struct StopStep {
     pub(super) to_tell: Vec<Process>,
     pub(super) to_kill: Vec<Process>,
 }
 
 impl TreeStop {
-    pub(super) fn new(
-        tree: &[Process],
-        child: ChildProcess,
-        servers: Servers,
-        now: Instant,
-        timeout: Duration,
-    ) -> Self {
-        let mut earlier = BTreeSet::new();
-        earlier.extend(tree.iter().map(|process| process.id));
-        let (told, killed) = Default::default();
-        let (times_out_at, served_until) = (now + timeout, None);
-        let mut stop = Self {
-            child,
-            servers,
-            servers_due_at: None,
-            was_forwarded: false,
-            earlier,
-            times_out_at,
-            served_until,
-            told,
-            killed,
-        };
-        if child.may_forward && stop.is_child_a_wrapper() {
-            stop.servers_due_at = Some(now + FORWARDS_WITHIN);
-            stop.times_out_at += FORWARDS_WITHIN;
-        }
-        stop
-    }
-
-    /// Looks who listens, if the next step depends on that. A server may also have been starting when the stop began.
-    pub(super) fn follow_servers(&mut self, now: Instant, find: impl FnOnce() -> Servers) {
-        if self.servers.masters.is_empty() && self.served_until.is_none() {
-            self.servers = find();
-        } else if self.servers_due_at.take_if(|at| now >= *at).is_some() {
-            self.was_forwarded = !self.servers.sockets.is_subset(&find().sockets);
+    pub(super) fn new(command: i32, signal: Signal, began: Instant, timeout: Duration) -> Self {
+        Self {
+            command,
+            signal,
+            began,
+            timeout,
+            ports_due_at: began,
+            has_server: false,
+            may_forward: false,
+            progress: BTreeMap::new(),
+            running: BTreeMap::new(),
         }
     }
 
-    /// `kills_all` ends the patience with every process, also with the child.
-    pub(super) fn step(&mut self, tree: &[Process], now: Instant, kills_all: bool) -> StopStep {
-        let has_child = self.has_child(tree);
-        let is_serving = match self.servers.masters.is_empty() {
-            true => has_child && !(self.child.is_shell && now >= self.times_out_at),
-            false => tree.iter().any(|process| self.servers.masters.contains(&process.id)),
-        };
-        if !is_serving {
-            self.served_until.get_or_insert(now);
+    /// Takes note of the processes that run now. Asks once in each grace period which have the port of a service.
+    pub(super) fn observe(&mut self, tree: &[Process], now: Instant, listening: impl FnOnce() -> BTreeSet<ProcessId>) {
+        self.running = tree.iter().map(|one| (one.id.number, one.clone())).collect_tree();
+        for process in tree {
+            let new = || StopProgress { is_new: now > self.began, ..StopProgress::default() };
+            let progress = self.progress.entry(process.id).or_insert_with(new);
+            progress.has_handler |= process.handles(self.signal);
+            self.may_forward |= process.id.number == self.command && (progress.has_handler || !process.is_shell);
         }
+        if now >= self.ports_due_at {
+            self.ports_due_at = now + GRACE;
+            self.count_listening(&listening());
+        }
+    }
+
+    /// `kills_all` ends the patience with every process, also with the command.
+    pub(super) fn step(&mut self, now: Instant, kills_all: bool) -> StopStep {
+        let alive: Vec<Process> =
+            self.running.values().filter(|one| self.of(one).killed_at.is_none()).cloned().collect();
+        let programs = alive.iter().filter(|one| !one.is_shell);
+        let turn = programs.map(|one| self.turn_of(one)).min().unwrap_or(StopTurn::PipeReader);
         let mut step = StopStep::default();
-        // Children come first, so that a server has the signal before its wrapper dies.
-        for process in tree.iter().rev().filter(|process| !self.killed.contains_key(&process.id)) {
-            match self.told.get(&process.id) {
-                _ if kills_all => step.to_kill.push(process.clone()),
-                None if self.is_due(process, tree, now) => step.to_tell.push(process.clone()),
-                Some(told) if self.is_overdue(process.id, has_child, now) && now >= *told + KILL_AFTER_MIN => {
-                    step.to_kill.push(process.clone());
-                }
-                _ => {}
+        for process in alive {
+            let wait = self.wait_before_signal(&process, turn, now);
+            let is_spared = self.is_stopping(&process, now);
+            let is_overdue = kills_all || self.is_overdue(&process, now);
+            let progress = self.progress.entry(process.id).or_default();
+            progress.due_at = progress.due_at.or(wait.map(|wait| now + wait));
+            if is_overdue {
+                progress.killed_at = Some(now);
+                step.to_kill.push(process);
+            } else if progress.told_at.is_none() && !is_spared && progress.due_at.is_some_and(|at| now >= at) {
+                progress.told_at = Some(now);
+                step.to_tell.push(process);
             }
         }
-        self.told.extend(step.to_tell.iter().map(|process| (process.id, now)));
-        self.killed.extend(step.to_kill.iter().map(|process| (process.id, now)));
         step
     }
 
-    /// Whether other processes than the child serve the calls.
-    pub(super) fn is_child_a_wrapper(&self) -> bool {
-        !self.servers.masters.is_empty() && self.servers.masters.iter().all(|id| id.number != self.child.number)
+    /// Whether a further signal of the user goes to this process.
+    pub(super) fn gets_further_signal(&self, process: &Process) -> bool {
+        self.progress.get(&process.id).is_some_and(|progress| match progress.told_at {
+            Some(_) => true,
+            None => progress.due_at.is_some() && progress.listening < progress.listening_max,
+        })
     }
 
-    /// Whether a second signal goes to this process.
-    pub(super) fn has_told(&self, process: &Process) -> bool {
-        self.told.contains_key(&process.id) || self.servers.masters.contains(&process.id)
-    }
-
-    /// Whether the drain has timed out. If the child has ended, the member stays until it can say what it has killed.
-    pub(super) fn has_timed_out(&self, tree: &[Process], now: Instant) -> bool {
-        !self.killed.is_empty() || (self.has_child(tree) && now >= self.times_out_at)
+    /// Whether the drain has timed out. If the command has ended, the member stays until it can say what it has killed.
+    pub(super) fn has_timed_out(&self, now: Instant) -> bool {
+        self.progress.values().any(|one| one.killed_at.is_some()) || (self.has_command() && now >= self.deadline())
     }
 
     /// Whether no process is left that could still end.
     pub(super) fn is_over(&self, tree: &[Process], now: Instant) -> bool {
-        tree.iter().all(|process| self.killed.get(&process.id).is_some_and(|at| now >= *at + GIVEN_UP_AFTER))
+        let killed_at = |process: &Process| self.progress.get(&process.id)?.killed_at;
+        tree.iter().all(|process| killed_at(process).is_some_and(|at| now >= at + GIVEN_UP_AFTER))
     }
 
-    fn has_child(&self, tree: &[Process]) -> bool {
-        tree.iter().any(|process| process.id.number == self.child.number)
+    fn count_listening(&mut self, listening: &BTreeSet<ProcessId>) {
+        let holders = self.running.values().filter(|one| listening.contains(&one.id));
+        let branches: Vec<ProcessId> = holders.flat_map(|one| self.above(one).chain([one])).map(|one| one.id).collect();
+        self.has_server |= !branches.is_empty();
+        self.progress.values_mut().for_each(|progress| progress.listening = 0);
+        for id in branches {
+            let progress = self.progress.entry(id).or_default();
+            progress.listening += 1;
+            progress.listening_max = progress.listening_max.max(progress.listening);
+        }
     }
 
-    fn is_due(&self, process: &Process, tree: &[Process], now: Instant) -> bool {
-        if process.id.number == self.child.number {
-            return true;
+    /// `None` while it is not the turn of a process, or another one decides about it.
+    fn wait_before_signal(&self, process: &Process, turn: StopTurn, now: Instant) -> Option<Duration> {
+        let own_turn = self.turn_of(process);
+        if process.id.number == self.command {
+            return Some(Duration::ZERO);
         }
-        if self.servers.masters.contains(&process.id) {
-            // A server that stops needs no second signal while its wrapper waits for it.
-            let is_stopping = self.was_forwarded && (self.has_child(tree) || now < self.times_out_at);
-            return self.servers_due_at.is_none() && !is_stopping;
+        if own_turn > turn || self.above(process).any(|above| self.decides(above, process, now)) {
+            return None;
         }
-        let has_parent = tree.iter().any(|other| other.id.number == process.parent);
-        let is_cleanup = has_parent && !self.earlier.contains(&process.id);
-        self.served_until.is_some_and(|until| now >= until + REST_WAITS) && !is_cleanup
+        Some(if own_turn == StopTurn::Server && !self.may_forward { Duration::ZERO } else { GRACE })
     }
 
-    /// The child is left to the supervisor that has sent the signal, and so is a server while its wrapper waits for it.
-    fn is_overdue(&self, id: ProcessId, has_child: bool, now: Instant) -> bool {
-        let may_serve = self.servers.masters.is_empty() || self.servers.masters.contains(&id);
-        match may_serve {
-            _ if id.number == self.child.number => false,
-            true => !has_child && now >= self.times_out_at + KILL_AFTER,
-            false => now >= self.times_out_at,
+    /// A shell runs its trap only after the command that it waits for. So it decides only where no port can show
+    /// whether it has passed the signal on.
+    fn decides(&self, above: &Process, process: &Process, now: Instant) -> bool {
+        let may_react = !above.is_shell || self.of(above).has_handler;
+        let is_cleanup = self.of(process).is_new && self.turn_of(process) != StopTurn::Server;
+        may_react && (is_cleanup || (now < self.deadline() && !(above.is_shell && self.has_server)))
+    }
+
+    /// A server that has closed its port has got the signal from another process.
+    fn is_stopping(&self, process: &Process, now: Instant) -> bool {
+        let has_closed = self.of(process).listening < self.of(process).listening_max;
+        has_closed && !process.is_shell && (self.has_command() || now < self.deadline())
+    }
+
+    /// The command is left to the supervisor of `tidings run`, and so is a server while the command waits for it.
+    fn is_overdue(&self, process: &Process, now: Instant) -> bool {
+        let may_serve = !self.has_server || self.turn_of(process) == StopTurn::Server;
+        // bash ignores SIGQUIT, and a loop would start its server again and again.
+        let is_deaf_shell = process.is_shell && !self.of(process).has_handler && self.signal != Signal::TERM;
+        let is_late = match may_serve {
+            _ if is_deaf_shell => now >= self.deadline(),
+            true => !self.has_command() && now >= self.deadline() + KILL_AFTER,
+            false => process.id.number != self.command && now >= self.deadline(),
+        };
+        is_late && self.of(process).told_at.is_some_and(|at| now >= at + GRACE)
+    }
+
+    fn turn_of(&self, process: &Process) -> StopTurn {
+        match process {
+            _ if !process.is_shell && self.of(process).listening_max > 0 => StopTurn::Server,
+            Process { reads_pipe: true, .. } => StopTurn::PipeReader,
+            _ => StopTurn::Other,
         }
+    }
+
+    /// The ancestors of a process. An orphan counts as a child of the command.
+    fn above<'a>(&'a self, process: &'a Process) -> impl Iterator<Item = &'a Process> {
+        let parent = |one: &&Process| {
+            let command = self.running.get(&self.command).filter(|command| command.id != one.id);
+            self.running.get(&one.parent).or(command)
+        };
+        std::iter::successors(Some(process), parent).skip(1)
+    }
+
+    /// A server behind a script has the whole timeout after the grace period.
+    fn deadline(&self) -> Instant {
+        let is_script = self.running.get(&self.command).is_some_and(|command| command.is_shell);
+        self.began + self.timeout + if is_script && self.has_server { GRACE } else { Duration::ZERO }
+    }
+
+    fn has_command(&self) -> bool {
+        self.running.contains_key(&self.command)
+    }
+
+    fn of(&self, running: &Process) -> &StopProgress {
+        &self.progress[&running.id]
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::super::tree::tests::process;
-    use super::*;
-
-    const CHILD: i32 = 2;
-    const SERVER: i32 = 3;
-    const WORKER: i32 = 4;
-    const READER: i32 = 5;
-    const CLEANUP: i32 = 6;
-
-    const PLAIN: ChildProcess = ChildProcess { number: CHILD, may_forward: false, is_shell: false };
-    const FORWARDING: ChildProcess = ChildProcess { may_forward: true, ..PLAIN };
-    const SHELL: ChildProcess = ChildProcess { is_shell: true, ..FORWARDING };
-
-    /// A stop with a timeout of 5 s, in which the server listens during some milliseconds. Each row is a time, and the
-    /// processes that run then. Returns what has happened.
-    fn stop(child: ChildProcess, listens: std::ops::Range<u64>, rows: &[(u64, &[i32])]) -> Vec<String> {
-        let began = Instant::now();
-        let of_child = |number: &i32| process(*number, if *number == CHILD { 1 } else { CHILD });
-        let tree = |numbers: &[i32]| numbers.iter().map(of_child).collect::<Vec<_>>();
-        let servers = |millis| match (listens.contains(&millis), of_child(&SERVER).id) {
-            (true, id) => Servers { masters: [id].into(), sockets: [(id, 1)].into() },
-            (false, _) => Servers::default(),
-        };
-        let mut stop = TreeStop::new(&tree(rows[0].1), child, servers(0), began, Duration::from_secs(5));
-        let (mut happened, mut has_timed_out) = (Vec::new(), false);
-        for (millis, numbers) in rows {
-            let (now, tree) = (began + Duration::from_millis(*millis), tree(numbers));
-            stop.follow_servers(now, || servers(*millis));
-            let step = stop.step(&tree, now, false);
-            happened.extend(step.to_tell.iter().map(|one| format!("{millis} tell {}", one.id.number)));
-            happened.extend(step.to_kill.iter().map(|one| format!("{millis} kill {}", one.id.number)));
-            if stop.has_timed_out(&tree, now) && !std::mem::replace(&mut has_timed_out, true) {
-                happened.push(format!("{millis} timeout"));
-            }
-            happened.extend(stop.is_over(&tree, now).then(|| format!("{millis} over")));
-        }
-        happened
-    }
-
-    const BOTH: &[i32] = &[CHILD, SERVER];
-
-    #[test]
-    fn the_server_is_told_first_and_the_rest_after_its_end() {
-        let rows: [(u64, &[i32]); 6] = [
-            (0, &[CHILD, SERVER, WORKER, READER]),
-            (3_000, &[SERVER, WORKER, READER]),
-            (4_000, &[READER]),
-            (4_500, &[READER]),
-            (5_400, &[READER]),
-            (5_450, &[]),
-        ];
-        assert_eq!(stop(PLAIN, 0..1, &rows), ["0 tell 3", "0 tell 2", "4500 tell 5", "5450 over"]);
-    }
-
-    #[test]
-    fn a_server_gets_no_second_signal_if_its_wrapper_has_passed_the_first_on() {
-        let rows = [(0, BOTH), (900, BOTH), (1_000, BOTH), (5_900, BOTH), (60_000, BOTH)];
-        assert_eq!(stop(FORWARDING, 0..500, &rows), ["0 tell 2", "60000 timeout"]);
-        assert_eq!(stop(FORWARDING, 0..2_000, &rows), ["0 tell 2", "1000 tell 3", "60000 timeout"]);
-    }
-
-    #[test]
-    fn a_shell_that_survives_may_clean_up_but_its_helper_is_killed() {
-        let (all, left): (&[i32], &[i32]) = (&[CHILD, SERVER, READER], &[CHILD, READER, CLEANUP]);
-        let rows = [(0, all), (1_000, all), (1_100, left), (1_600, left), (6_000, left), (60_000, &[CHILD, CLEANUP])];
-        let expected = ["0 tell 2", "1000 tell 3", "1600 tell 5", "6000 kill 5", "6000 timeout"];
-        assert_eq!(stop(SHELL, 0..1_050, &rows), expected);
-    }
-
-    #[test]
-    fn a_slow_server_is_killed_only_if_its_wrapper_has_ended() {
-        assert_eq!(stop(PLAIN, 0..1, &[(0, BOTH), (5_000, BOTH), (60_000, BOTH)])[2..], ["5000 timeout"]);
-        let rows = [(0, BOTH), (14_900, &[SERVER]), (15_000, &[SERVER]), (17_000, &[SERVER])];
-        assert_eq!(stop(PLAIN, 0..1, &rows)[2..], ["15000 kill 3", "15000 timeout", "17000 over"]);
-    }
-
-    #[test]
-    fn without_a_listener_the_rest_waits_for_the_child_and_has_the_time_of_a_server() {
-        let alone: &[i32] = &[SERVER];
-        let rows = [(0, BOTH), (1_000, BOTH), (2_000, alone), (2_500, alone), (14_000, alone), (15_000, alone)];
-        assert_eq!(stop(PLAIN, 0..0, &rows), ["0 tell 2", "2500 tell 3", "15000 kill 3", "15000 timeout"]);
-    }
-
-    #[test]
-    fn a_shell_that_survives_keeps_the_signal_from_no_program() {
-        let rows = [(0, BOTH), (5_000, BOTH), (5_500, BOTH)];
-        assert_eq!(stop(SHELL, 0..0, &rows), ["0 tell 2", "5000 timeout", "5500 tell 3"]);
-        assert_eq!(stop(FORWARDING, 0..0, &rows), ["0 tell 2", "5000 timeout"]);
-        assert_eq!(stop(SHELL, 3_000..4_000, &[(0, &[CHILD]), (3_000, BOTH)]), ["0 tell 2", "3000 tell 3"]);
-    }
-}
+mod tests;

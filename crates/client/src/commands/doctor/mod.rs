@@ -28,7 +28,7 @@ use self::members::{
 };
 use self::restart::{about_restart, has_data_dir};
 use self::services::{
-    about_addresses, about_failover, about_gone_services, about_marks, about_services, about_weights,
+    about_addresses, about_failover, about_gone_services, about_marks, about_mismatches, about_services, about_weights,
 };
 use self::shared::about_shared;
 use super::Common;
@@ -218,6 +218,10 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
         report.say(Grade::Skipped, "addresses", "to read all instances would double the agent's memory", "");
     } else {
         examine(&mut report, api, "addresses", "/v2/view", &[about_addresses, about_weights, about_marks]).await?;
+    }
+    // An agent of 0.1.4 has no such route.
+    if let Ok(mismatches) = api.read("/v2/address-mismatches").await {
+        about_mismatches(&mut report, &mismatches);
     }
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));

@@ -10,7 +10,7 @@ use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::outages::{gone, outage_name};
 use crate::commands::situation;
 use crate::output::notices::{ClusterNotices, service_arguments};
-use crate::v2::{InstanceJson, MemberJson, ServiceSummaryJson, ServicesJson, ViewJson};
+use crate::v2::{AddressMismatchesJson, InstanceJson, MemberJson, ServiceSummaryJson, ServicesJson, ViewJson};
 
 pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson) {
     let names = |is_meant: &dyn Fn(&ServiceSummaryJson) -> bool| -> Vec<String> {
@@ -117,6 +117,16 @@ pub(super) fn about_addresses(report: &mut DoctorReport, view: &ViewJson) {
         let found =
             format!("on the loopback address of another machine, and out of reach from here: {}", named(&found));
         report.say(Grade::Warn, "addresses", found, "let the program listen on 0.0.0.0, and register that address");
+    }
+}
+
+pub(super) fn about_mismatches(report: &mut DoctorReport, all: &AddressMismatchesJson) {
+    for mismatch in &all.mismatches {
+        let (grade, next) = match mismatch.refused {
+            true => (Grade::Wrong, "let the program listen on the published address, or correct the service's addr"),
+            false => (Grade::Warn, "correct the service's addr; if that process is a proxy, add a check through it"),
+        };
+        report.say(grade, "listeners", &mismatch.found, next);
     }
 }
 

@@ -1,15 +1,25 @@
 //! The sockets at which the programs of this machine wait for calls. Linux shows them in `/proc`; elsewhere there are
 //! none to see.
 
-use std::fs::File;
+mod published;
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::net::{IpAddr, SocketAddr};
+
+use tidings_core::collect::CollectTree as _;
+
+pub use self::published::{LocalAddress, in_words};
 
 /// The state of a TCP socket that listens.
 const LISTENING: &str = "0A";
 
 /// The state of a UDP socket without a peer.
 const UNCONNECTED: &str = "07";
+
+/// The flags of a Unix socket that listens.
+const ACCEPTING: &str = "00010000";
 
 /// A socket that waits for calls.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,6 +30,15 @@ pub struct Listener {
     pub queue_len: u32,
     /// The number by which the descriptors of a process name it.
     pub inode: u64,
+}
+
+impl Listener {
+    /// Whether it may get a connection to this local address. A wildcard of IPv6 usually takes IPv4 too.
+    pub fn covers(&self, addr: SocketAddr) -> bool {
+        let ip = self.addr.ip();
+        let is_wildcard = ip.is_unspecified() && (ip.is_ipv6() || addr.is_ipv4());
+        self.addr.port() == addr.port() && (ip == addr.ip() || is_wildcard)
+    }
 }
 
 /// All TCP sockets that listen.
@@ -36,6 +55,40 @@ pub fn udp() -> Vec<Listener> {
         .flat_map(lines)
         .filter_map(|line| parse(&line, UNCONNECTED))
         .collect()
+}
+
+/// The inodes of all Unix sockets that listen.
+pub fn unix() -> BTreeSet<u64> {
+    let listener = |line: String| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [_, _, _, ACCEPTING, _, _, inode, ..] => inode.parse().ok(),
+        _ => None,
+    };
+    lines("/proc/net/unix").filter_map(listener).collect_tree()
+}
+
+/// The numbers of all processes; `None` if there is no `/proc`, or it shows those of another PID namespace.
+pub fn processes() -> Option<Vec<i32>> {
+    if fs::read_link("/proc/self").ok()?.to_str()?.parse() != Ok(std::process::id()) {
+        return None;
+    }
+    Some(fs::read_dir("/proc").ok()?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect())
+}
+
+/// The inodes of a process's sockets; `None` if they are hidden, or belong to another network namespace.
+pub fn sockets_of(process: i32) -> Option<BTreeSet<u64>> {
+    let is_visible = match fs::read_link(format!("/proc/{process}/ns/net")) {
+        Ok(namespace) => fs::read_link("/proc/self/ns/net").is_ok_and(|own| own == namespace),
+        // A process that has just ended has no sockets, and hides none.
+        Err(error) => error.kind() == std::io::ErrorKind::NotFound || has_ended(process),
+    };
+    let descriptors = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
+    let inode = |target: &str| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse::<u64>().ok();
+    is_visible
+        .then(|| descriptors.filter_map(|entry| inode(fs::read_link(entry.path()).ok()?.to_str()?)).collect_tree())
+}
+
+fn has_ended(process: i32) -> bool {
+    fs::read(format!("/proc/{process}/cmdline")).unwrap_or_default().is_empty()
 }
 
 fn lines(path: &str) -> impl Iterator<Item = String> {

@@ -1,0 +1,64 @@
+//! Compares the address at which an instance is published with the listeners of this machine.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::net::{SocketAddr, UdpSocket};
+use std::time::Duration;
+
+use tidings_core::collect::CollectTree as _;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::timeout;
+
+use super::Listener;
+
+/// Time limit for resolving a name of this machine, and for connecting to it.
+const ANSWER_WITHIN: Duration = Duration::from_secs(1);
+
+/// The most addresses that a message names.
+const NAMED_MAX: usize = 3;
+
+/// A port of this machine. A host name can stand for several of its addresses.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LocalAddress(Vec<SocketAddr>);
+
+impl LocalAddress {
+    /// Resolves `HOST:PORT`. `None` if it is not this machine's, as behind a port mapping.
+    pub async fn resolve(address: &str) -> Option<Self> {
+        let all = timeout(ANSWER_WITHIN, lookup_host(address)).await.ok()?.ok()?;
+        let all = all.map(|addr| SocketAddr::new(addr.ip().to_canonical(), addr.port()));
+        let local: Vec<_> = all.filter(|addr| addr.port() != 0 && UdpSocket::bind((addr.ip(), 0)).is_ok()).collect();
+        (!local.is_empty()).then_some(Self(local))
+    }
+
+    /// Those of these listeners that callers may reach.
+    pub fn reached(&self, listeners: &[Listener]) -> Vec<Listener> {
+        listeners.iter().filter(|one| self.0.iter().any(|addr| one.covers(*addr))).copied().collect()
+    }
+
+    /// Those of these listeners that have its port, if all of them are on loopback and none is reached.
+    pub fn only_on_loopback(&self, listeners: &[Listener]) -> Option<Vec<Listener>> {
+        let has_port = |one: &&Listener| self.0.iter().any(|addr| addr.port() == one.addr.port());
+        let at_port: Vec<Listener> = listeners.iter().filter(has_port).copied().collect();
+        let is_on_loopback = !at_port.is_empty() && at_port.iter().all(|one| one.addr.ip().is_loopback());
+        (is_on_loopback && self.reached(&at_port).is_empty()).then_some(at_port)
+    }
+
+    /// Whether connections are refused. Without a listener, a rule of the firewall may still redirect them.
+    pub async fn refuses(&self, listeners: &[Listener]) -> bool {
+        if !self.reached(listeners).is_empty() {
+            return false;
+        }
+        let connected = timeout(ANSWER_WITHIN, TcpStream::connect(&self.0[..])).await;
+        matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused)
+    }
+}
+
+/// The addresses of some listeners, for a message.
+pub fn in_words(listeners: &[Listener]) -> String {
+    let addresses: BTreeSet<SocketAddr> = listeners.iter().map(|one| one.addr).collect_tree();
+    let named: Vec<String> = addresses.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    match addresses.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}
