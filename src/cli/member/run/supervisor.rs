@@ -11,7 +11,7 @@ use rustix::process::Signal;
 use tidings::MemberTags;
 use tidings_agent::services::{Origin, PROGRAM_KILLED_TAG};
 use tidings_core::records::InstanceStatus;
-use tokio::sync::Notify as Event;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::args::RunCommandArgs;
@@ -71,7 +71,7 @@ struct StopPlan<'a, T, K> {
     signal: Signal,
     is_time: T,
     kills_all: K,
-    timed_out: Option<&'a Event>,
+    timed_out: Option<&'a watch::Sender<bool>>,
 }
 
 impl Supervisor<'_> {
@@ -121,10 +121,11 @@ impl Supervisor<'_> {
         if !delay.is_zero() && !limit.is_zero() {
             self.tell(&format!("draining for {delay:?} (--drain-delay); a second signal ends the wait"));
         }
-        let timed_out = Event::new();
+        let (timed_out, mut has_timed_out) = watch::channel(false);
+        let times_out = async move { drop(has_timed_out.wait_for(|has| *has).await) };
         let mut drain = pin!(async {
             if !limit.is_zero()
-                && let Err(error) = registry.seam().drain_until(limit, timed_out.notified()).await
+                && let Err(error) = registry.seam().drain_until(limit, times_out).await
             {
                 tracing::warn!(%error, "the drain failed");
             }
@@ -141,9 +142,9 @@ impl Supervisor<'_> {
             () = &mut drain => return stop.await,
             status = &mut stop => status?,
         };
-        drop(pass);
+        // A program that was late still counts as work, so that the drain does not end as a clean one.
+        let _late = timed_out.borrow().then_some(pass);
         if registry.gate().is_closed() {
-            // No work is left, so the drain ends now, and finds out whether it was clean.
             let _ = timeout(LEAVE_WAIT_MAX, drain).await;
         }
         Ok(status)
@@ -232,7 +233,7 @@ impl Supervisor<'_> {
                     tree::send(process.id.number, if is_in_vain { Signal::TERM } else { signal });
                 }
                 self.kill(&step.to_kill, signal).await;
-                plan.timed_out.filter(|_| stop.has_timed_out(now)).inspect(|event| event.notify_one());
+                plan.timed_out.filter(|_| stop.has_timed_out(now)).inspect(|has| _ = has.send_replace(true));
             }
             for process in tree.iter().filter(|one| one.is_stopped) {
                 tree::send(process.id.number, Signal::CONT);
