@@ -1,5 +1,5 @@
-//! The port at which the program of `tidings run` reads and changes its own instances. It is on loopback, needs a token
-//! that only the program gets, and has three routes of `/v2`.
+//! The port at which the program of `tidings run` reads and changes its own instances, and answers queries. It is on
+//! loopback, needs a token that only the program gets, and has a few routes of `/v2`.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -18,6 +18,7 @@ use tokio::sync::watch;
 
 use super::middleware::{as_json, token};
 use super::v2::json::{local_instance, ok};
+use super::v2::messaging::OpenQueries;
 use super::v2::patch;
 use super::v2::types::{OneRegistrationJson, RegistrationsJson};
 use crate::connections::{ClientConnections, ClientOrigin};
@@ -77,22 +78,26 @@ impl ProgramPort {
     /// Serves the instances with these ids until the future is dropped.
     pub async fn serve(self, services: LocalServices, ids: Vec<Key>) {
         let panics = services.registry().seam().panics().clone();
+        let closing = watch::Sender::new(false);
+        let transport = Transport { counters: Arc::default(), closing: closing.subscribe(), panics };
+        let queries = OpenQueries::new(services.registry().clone(), transport.clone());
         let api = Arc::new(ProgramApi { services, ids, tokens: self.tokens });
         let router = Router::new()
             .route("/v2/registrations", get(list))
             .route("/v2/registrations/{instance}", get(show).patch(change))
+            .merge(queries.routes())
             .method_not_allowed_fallback(method_not_allowed)
             .fallback(async || {
-                ErrorResponse::not_found("this port serves only /v2/registrations; --http opens the rest")
+                let served = "/v2/registrations, /v2/handlers and /v2/answers";
+                ErrorResponse::not_found(format!("this port serves only {served}; --http opens the rest"))
             })
             .layer(from_fn_with_state(Arc::clone(&api), authorize))
             .with_state(api);
-        let closing = watch::Sender::new(false);
         let handler = ConnectionHandler {
             connections: ClientConnections::new(CONNECTIONS_MAX),
             protocol: PortProtocol::Http(router),
             certificate: None,
-            transport: Transport { counters: Arc::default(), closing: closing.subscribe(), panics },
+            transport,
             origin: ClientOrigin::default(),
         };
         handler.accept(self.listener, Arc::new(watch::Sender::new(()))).await;

@@ -11,6 +11,8 @@ counters! {
     live pub(crate) struct HttpCounters(AtomicU64, |counter| counter.load(Ordering::Relaxed)) {
         /// The request bodies and gRPC messages that are being read now.
         pub(crate) unfinished: UnfinishedBodies,
+        /// The bytes that wait for the clients of event streams.
+        pub(crate) streams_unsent_bytes: AtomicU64,
         /// Requests by route and status code.
         pub(crate) by_route: NameCounters<u16>,
     }
@@ -66,7 +68,7 @@ counters! {
         nacos_pushes: "nacos_pushes" => Counter,
         /// Definitions of services that Dubbo has reported. They are accepted, and not stored.
         dubbo_definitions_dropped: "dubbo_definitions_dropped" => Counter,
-        /// HTTP/2 responses that were refused because the client has not read earlier ones.
+        /// HTTP/2 responses that were refused, and streams that were ended, because the client does not read.
         responses_limited: "http_responses_limited" => Limit("http_responses"),
         /// HTTP connections that clients opened.
         connections: "http_connections" => Counter,

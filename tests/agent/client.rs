@@ -502,11 +502,19 @@ fn events_are_printed_one_by_one_until_the_agent_ends() {
     let down = json!({ "ts": "t", "event": "member_down", "member": member("b", "down") });
     let lagged = json!({ "ts": "t", "event": "lagged", "lost": 7 });
     let stream = format!("event: member_down\ndata: {down}\n\n: still here\n\nevent: lagged\ndata: {lagged}\n\n");
-    let agent = Agent::new(&[("GET /v2/events", 200, Value::from(stream))]);
-    let (code, stdout, stderr) = agent.run(&["events", "--event", "member_down", "--service", "a b"]);
+    let agent = Agent::new(&[("GET /v2/events", 200, Value::from(stream)), ("GET /v2/events", 503, error("stopped"))]);
+    let (code, stdout, stderr) =
+        agent.run(&["events", "--reconnect-for", "1s", "--event", "member_down", "--service", "a b"]);
     assert_eq!(stdout, "t member_down         b 127.0.0.1:7900 down\nt lagged              lost=7\n");
     assert_eq!(code, Some(5), "{stderr}");
     assert_eq!(agent.asked()[0].line, "GET /v2/events?service=a%20b&event=member_down");
+}
+
+#[test]
+fn a_subscriber_reports_the_gap_itself_if_its_agent_sends_no_ids() {
+    let agent = Agent::new(&[("GET /v2/messages/t", 200, Value::from(":\n\n"))]);
+    let subscriber = Process::start(&mut tidings_at(&agent.addr, &["subscribe", "t"]));
+    assert!(subscriber.line().contains("messages may be missing"));
 }
 
 #[test]

@@ -25,6 +25,7 @@ mod outages;
 mod owners;
 mod pauses;
 mod protections;
+mod reconnecting;
 mod run_ends;
 mod run_program;
 mod saved_services;

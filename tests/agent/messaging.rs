@@ -5,7 +5,8 @@ use std::io::Read as _;
 
 use serde_json::{Value, json};
 
-use crate::support::process::{Process, output, tidings_at};
+use crate::support::cluster;
+use crate::support::process::{ANY_PORT, Process, output, tidings, tidings_at};
 use crate::support::request::request;
 use crate::tags::{begin_blocking, begin_get, get, line_with, shown, write};
 use tidings_test_support::blocking::eventually;
@@ -83,6 +84,7 @@ fn a_command_answers_queries_and_its_failures_reach_the_asker() {
         (&["flood", "--member", "b", "--within", "1m"], 1, "more than 16384 bytes"),
         (&["hang", "--within", "300ms"], 6, "no answer from b"),
         (&["--member", "a"], 3, "tidings answer starts one"),
+        (&["--member", "a,b", "--within", "1m"], 3, "no handler for \"echo\" at a;"),
         (&["--tag", "role=x"], 3, "no known member has the tag"),
         (&["--within", "2m"], 2, "at most 60s"),
     ] {
@@ -94,6 +96,72 @@ fn a_command_answers_queries_and_its_failures_reach_the_asker() {
     answering.signal("TERM");
     assert!(answering.end().success());
     eventually("the topic is free", || ask(&["--member", "b"]).0 == Some(3));
+}
+
+#[test]
+fn an_empty_target_is_an_error_and_a_wildcard_gets_a_warning() {
+    let (_a, http) = Process::agent("a", &[]);
+    for line in [
+        "query t --member ",
+        "query t --member ,",
+        "query t --tag ",
+        "query t --tag a=b,",
+        "query t --service ",
+        "maint on ",
+        "maint on web --member ",
+        "drain ",
+        "deregister ",
+        "weight  1",
+        "forget ",
+        "withheld discard ",
+    ] {
+        let (code, _, error) = output(&mut tidings_at(&http, &line.split(' ').collect::<Vec<_>>()));
+        assert!(code == Some(2) && error.contains("must not be empty"), "{line}: {error}");
+    }
+    assert!(output(&mut tidings_at(&http, &["publish", "cache/*", "x"])).2.contains("no wildcards"));
+}
+
+#[test]
+fn the_background_work_of_an_answer_goes_on_and_a_late_command_gets_sigterm() {
+    let (_a, http) = Process::agent("a", &[]);
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let work = "for _ in $(seq 600); do [ -e go ] || sleep 0.1; done; echo more && touch done";
+    let cases = format!("start) ({work}) & ;; hang) trap 'touch told' TERM; sleep 60;;");
+    let _answering = answer_with(&http, "t", &format!("cd {:?}; case $(cat) in {cases} esac; echo ok", dir.path()));
+    assert_eq!(shown(&http, &["query", "t", "start", "--within", "30s"]), "a: ok\n");
+    write(dir.path(), "go", "");
+    assert_eq!(output(&mut tidings_at(&http, &["query", "t", "hang", "--within", "2s"])).0, Some(6));
+    eventually("both have ended", || ["done", "told"].iter().all(|file| dir.path().join(file).exists()));
+}
+
+#[test]
+fn a_program_under_run_answers_the_queries_for_its_service() {
+    let (_a, http) = Process::agent("a", &[]);
+    let seed = get(&http, "/v2/agent")["member"]["addr"].as_str().expect("an address").to_owned();
+    let answer = ["answer", "web/reload", "--for-instance", "--", "echo", "done"];
+    let mut run = tidings(&["run", "web:80", "--no-check", "--name", "r", "--cluster", cluster(), "--bind", ANY_PORT]);
+    let _run = Process::start(run.args(["--join", &seed, "--", env!("CARGO_BIN_EXE_tidings")]).args(answer));
+    eventually("it answers", || {
+        output(&mut tidings_at(&http, &["query", "web/reload", "--service", "web"])).1 == "r: done\n"
+    });
+    assert!(output(&mut tidings_at(&http, &answer)).2.contains("needs TIDINGS_INSTANCE_URL"));
+}
+
+#[test]
+fn a_notice_holds_while_the_agent_reaches_no_publisher() {
+    let [(a, at_a), (_b, at_b)] = two_agents();
+    let mut early = begin_get(&at_b, "/v2/messages/t");
+    line_with(&mut early, "200 OK");
+    shown(&at_a, &["publish", "t", "first"]);
+    line_with(&mut early, "first");
+    a.signal("STOP");
+    line_with(&mut early, "sender_lost");
+    assert_eq!(get(&at_b, "/v2/topics/t")["may_miss_messages"], true);
+    for topic in ["t", "other"] {
+        line_with(&mut begin_get(&at_b, &format!("/v2/messages/{topic}")), "sender_lost");
+    }
+    a.signal("CONT");
+    eventually("it has ended", || get(&at_b, "/v2/topics/t")["may_miss_messages"] == false);
 }
 
 #[test]

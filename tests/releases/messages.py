@@ -5,7 +5,9 @@ import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from http.client import HTTPConnection, HTTPResponse
+from pathlib import Path
 from typing import Any
 
 from harness.waiting import until
@@ -56,6 +58,66 @@ def exchange_messages(commit: str, members: list[Member], count: int) -> None:
     exchange(old[0], new[0], members, [], MESSAGES_FROM_RELEASE)
     answer_query(new[0], old[0])
     answer_query(old[0], new[0])
+
+
+def crash_beside_release(commit: str, released: Path) -> None:
+    """Which crashes give a notice at each version, and what becomes of a query whose member restarts."""
+    if commit in BEFORE_MESSAGES:
+        return
+    new = Member(TODAY, 0, "new", "").ready()
+    old = Member(released, 1, "old", f"--join {new.gossip}").ready()
+    at_new, at_old = (open_stream(one, "GET", "/v2/messages/load") for one in (new, old))
+    for name, program in [("silent-new", TODAY), ("silent-old", released), ("publisher", TODAY)]:
+        member = join(program, name, new)
+        until("the release knows it", partial(knows, old, name))
+        if name == "publisher":
+            publish(member, 1)
+            next(at_new), next(at_old)
+        member.kill()
+        notices = [next(stream) for stream in ([at_old] if name == "silent-new" else [at_old, at_new])]
+        if any((notice.get("reason"), notice.get("member")) != ("sender_lost", name) for notice in notices):
+            sys.exit(f"FAILED: the crash of {name} gives {notices}")
+    for asker, name, program, results in [
+        (new, "asked-new", TODAY, ["failed"]),
+        (new, "asked-old", released, ["failed", "no_handler"]),
+        (old, "asked-by-old", TODAY, ["no_handler"]),
+    ]:
+        result = restart_during_query(asker, program, name)
+        print(f"{commit}: {name} restarts during a query, and {asker.name} gets {result}", flush=True)
+        if result not in results:
+            sys.exit(f"FAILED: the result must be one of {results}")
+    new.stop()
+    old.stop()
+
+
+def knows(member: Member, name: str) -> bool:
+    return any(one["member"] == name for one in member.get("/v2/members")["members"])
+
+
+def join(program: Path, name: str, seed: Member) -> Member:
+    member = Member(program, 2, name, f"--join {seed.gossip} --data-dir {name}-of-{seed.id()}").ready()
+    until("the seed knows it", lambda: knows(seed, name))
+    return member
+
+
+def open_stream(member: Member, method: str, path: str) -> Iterator[Any]:
+    connection = HTTPConnection(member.http, timeout=PATIENCE_S)
+    connection.request(method, path)
+    return events(connection.getresponse())
+
+
+def restart_during_query(asker: Member, program: Path, name: str) -> str:
+    """`no_handler` shows that the second start has taken the query again."""
+    member = join(program, name, asker)
+    queries = open_stream(member, "POST", "/v2/handlers/upgrade")
+    with ThreadPoolExecutor(1) as pool:
+        asking = pool.submit(asker.must, "POST", "/v2/queries/upgrade", {"members": [name], "timeout_ms": 20_000})
+        next(queries)
+        member.kill()
+        member = join(program, name, asker)
+        [answer] = json.loads(asking.result())["answers"]
+    member.stop()
+    return str(answer["result"])
 
 
 def answer_query(sender: Member, receiver: Member) -> None:

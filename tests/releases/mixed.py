@@ -22,7 +22,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 from harness.builds import FIRST_RELEASE, program_of, releases
 from harness.waiting import until
 from members import TODAY, Member, isolate, run
-from messages import exchange_messages
+from messages import crash_beside_release, exchange_messages
 from moves import move_clients
 
 MEMBERS = 4
@@ -331,6 +331,7 @@ def main() -> None:
             upgrade_and_roll_back(commit, program, Cluster)
             if commit not in BEFORE_IDENTITIES:
                 upgrade_and_roll_back(commit, program, IdentityCluster)
+            crash_beside_release(commit, program)
             pass_on_tags(commit, program)
             pass_on_imports(commit, program)
             if commit != BEFORE_TAGS_AND_IMPORTS:

@@ -40,6 +40,7 @@ pub(crate) fn call(registry: &Registry, method: &str, arguments: &mut Arguments)
             task_of(registry, async move |registry| Ok(registry.publish(&topic, data).await?))
         }
         "subscribe" => stream(registry.subscribe(&arguments.take::<String>("topic")?)?, records::message).into(),
+        "may_miss_messages" => registry.may_miss_messages(&arguments.take::<String>("topic")?).into(),
         "query" => {
             let query = read_query(registry, arguments)?;
             Task::new(async { Ok(stream(query.await?, records::answer)) }).into()

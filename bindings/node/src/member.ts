@@ -133,6 +133,11 @@ export class Member {
     return new Stream(call(this.#native, "subscribe", topic), { signal });
   }
 
+  /** Whether this member is isolated or has stopped, or a publisher is out of reach. Bypass a cache meanwhile. */
+  mayMissMessages(topic: string): boolean {
+    return call(this.#native, "may_miss_messages", topic);
+  }
+
   /** Asks all members, or some of them. Gives one result for each. */
   async query(topic: string, data: types.Data = "", options: QueryOptions = {}): Promise<Stream<types.Answer>> {
     const { service, tags, members, timeout, signal } = options;

@@ -66,8 +66,10 @@ test("a signal ends a wait with its reason, and a leave ends every stream", asyn
   await assert.rejects(a.service("web").discover({ signal: AbortSignal.timeout(10) }), { name: "TimeoutError" });
   await assert.rejects(a.subscribe("t", { signal: AbortSignal.abort() }).next(), { name: "AbortError" });
   const rest = a.subscribe("t").toArray();
+  assert.equal(a.mayMissMessages("t"), false);
   await a.leave();
   assert.deepEqual(await rest, []);
+  assert.equal(a.mayMissMessages("t"), true);
   await assert.rejects(a.publish("t", ""), { code: "stopped" });
 });
 

@@ -82,8 +82,10 @@ class PlainCalls(WithMembers):
         closed, left = self.a.subscribe("t"), self.a.subscribe("t")
         threading.Timer(0.05, closed.close).start()
         self.assertIsNone(closed.next(PATIENCE))
+        self.assertFalse(self.a.may_miss_messages("t"))
         self.a.leave()
         self.assertEqual(list(left), [])
+        self.assertTrue(self.a.may_miss_messages("t"))
         self.assertRaises(tidings.StoppedError, self.a.publish, "t", "")
         self.assertTrue(self.a.start().is_running)
 

@@ -1,7 +1,8 @@
 //! Three copies of a cache that invalidate each other's keys: `cargo run --example cache --features test-cluster`.
 //!
 //! Each copy publishes its size as a value, sends invalidations as messages, and answers a query for its keys. One copy
-//! stands still for 3 s, and then gets all 30 invalidations that it has missed.
+//! stands still for 3 s, and then gets all 30 invalidations that it has missed. Then the copy that sends them stands
+//! still, and the others bypass their entries until it is back.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -11,6 +12,8 @@ use std::time::Duration;
 use tidings::Registry;
 use tidings::messaging::{Answering, MessagingError, Subscriber};
 use tidings::test_cluster::TestCluster;
+
+const INVALIDATIONS: &str = "cache/invalidate";
 
 #[derive(Clone, Default)]
 struct Entries(Arc<Mutex<BTreeMap<String, String>>>);
@@ -30,7 +33,7 @@ impl Entries {
 impl Cache {
     fn start(registry: &Registry) -> Result<Self, MessagingError> {
         let entries = Entries::default();
-        tokio::spawn(follow(registry.clone(), registry.subscribe("cache/invalidate")?, entries.clone()));
+        tokio::spawn(follow(registry.clone(), registry.subscribe(INVALIDATIONS)?, entries.clone()));
         let of_handler = entries.clone();
         let answering = registry.answer_json("cache/keys", move |prefix: String| {
             let keys: Vec<_> = of_handler.lock().keys().filter(|key| key.starts_with(&prefix)).cloned().collect();
@@ -39,13 +42,24 @@ impl Cache {
         Ok(Self { registry: registry.clone(), entries, _answering: answering })
     }
 
+    /// While invalidations may not arrive, the cache neither serves nor takes entries.
+    fn is_bypassed(&self) -> bool {
+        self.registry.may_miss_messages(INVALIDATIONS)
+    }
+
+    fn get(&self, key: &str) -> Option<String> {
+        self.entries.lock().get(key).filter(|_| !self.is_bypassed()).cloned()
+    }
+
     async fn insert(&self, key: &str, value: &str) -> Result<(), MessagingError> {
-        self.entries.lock().insert(key.to_owned(), value.to_owned());
+        if !self.is_bypassed() {
+            self.entries.lock().insert(key.to_owned(), value.to_owned());
+        }
         publish_size(&self.registry, &self.entries).await
     }
 
     async fn invalidate(&self, key: &str) -> Result<(), MessagingError> {
-        self.registry.publish("cache/invalidate", key).await
+        self.registry.publish(INVALIDATIONS, key).await
     }
 }
 
@@ -106,7 +120,22 @@ async fn main() -> Result<(), Box<dyn Error>> {
         println!("{} has {keys:?}", answer.member.name);
         assert_eq!(keys, ["user:admin"], "it got 30 of 30 invalidations, and had no reason to empty itself");
     }
-    Ok(())
+
+    cluster.pause("a").await;
+    until(|| copies[1].is_bypassed()).await?;
+    copies[1].insert("user:admin", "newer data").await?;
+    assert_eq!(copies[1].get("user:admin"), None);
+    cluster.resume("a");
+    until(|| !copies[1].is_bypassed()).await
+}
+
+async fn until(condition: impl Fn() -> bool) -> Result<(), Box<dyn Error>> {
+    let met = async {
+        while !condition() {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    Ok(tokio::time::timeout(Duration::from_secs(30), met).await?)
 }
 
 #[test]

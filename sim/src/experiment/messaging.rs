@@ -5,6 +5,7 @@ use std::time::Duration;
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use tidings_core::messaging::limits::{MESSAGE_BYTES_MAX, MessageRetention};
+use tidings_core::time::Time;
 use tidings_core::wire::{WIRE_NEWEST, WIRE_WITH_MESSAGING};
 
 use super::{Measurement, join, settle};
@@ -23,28 +24,40 @@ const SMALL_RETENTION: MessageRetention = MessageRetention {
     waiting_bytes: 8 * 1_024,
 };
 
+/// With these bounds, a repair that stands still is not ended by the expiry of its messages.
+const FEW_BYTES_RETENTION: MessageRetention =
+    MessageRetention { kept_for: MessageRetention::USUAL.kept_for, waiting_bytes: 3 * 1_024, ..SMALL_RETENTION };
+
+/// Once the views agree, all subscribers have caught up within this time.
+const REPAIRED_WITHIN: Duration = Duration::from_secs(10);
+
+/// A member cannot notice a stall between two of its timers, so a handler may begin this long after its deadline.
+const HANDLER_LATE_MAX: Duration = Duration::from_secs(1);
+
 /// The shortest time over which the datagrams of a member are counted.
 const PEAK_WINDOW: Duration = Duration::from_millis(10);
 
 /// Draws loss, cuts, pauses, restarts and bounds, while programs set values, publish and ask.
 pub(super) fn random_trial(world: &mut World, nodes: usize) -> Result<Vec<Measurement>, String> {
-    let has_small_bounds = world.rng().random_bool(0.6);
+    let retention = pick(world, [SMALL_RETENTION, FEW_BYTES_RETENTION, MessageRetention::USUAL]);
     let load = MessagingLoad {
         value_bytes: Size(pick(world, [8, 200, 2_000])),
         message_bytes: Size(pick(world, [8, 200, MESSAGE_BYTES_MAX - SIMULATED_TOPIC.len()])),
         answer_bytes: Size(pick(world, [0, 200, 3_000])),
         ..MessagingLoad::default()
     };
-    world.run_messaging_programs(load, if has_small_bounds { SMALL_RETENTION } else { MessageRetention::USUAL });
+    world.run_messaging_programs(load, retention);
     if world.rng().random_bool(0.1) {
         world.set_identities(IdentitiesConfig::default());
     }
     join(world, nodes)?;
     let activity = pick(world, [0.05, 0.5, 1.0]);
+    let fault_share = pick(world, [0.05, 0.15, 0.15]);
     for _ in 0..STEPS {
-        if world.rng().random_bool(0.15) {
+        if world.rng().random_bool(fault_share) {
             draw_fault(world)?;
         }
+        world.check_prompt_notices()?;
         if world.rng().random_bool(activity) {
             draw_actions(world);
         }
@@ -58,15 +71,40 @@ pub(super) fn random_trial(world: &mut World, nodes: usize) -> Result<Vec<Measur
         world.run_for(STEP);
     }
     settle(world)?;
-    world.settle_messaging()?;
+    check_calm(world, retention)?;
     let figures = world.messaging_figures().expect("the programs run");
-    if !has_small_bounds && figures.notices_of_expiry > 0 {
+    if retention == MessageRetention::USUAL && figures.notices_of_expiry > 0 {
         return Err("messages were given up although the bounds were not reached".to_owned());
     }
     Ok(vec![
         Measurement { name: "deliveries", value: figures.arrivals.len() as f64 },
         Measurement { name: "messages_lost", value: figures.messages_lost as f64 },
     ])
+}
+
+/// Checks that all is repaired soon after the faults, and that the notices end.
+fn check_calm(world: &mut World, retention: MessageRetention) -> Result<(), String> {
+    world.run_for(REPAIRED_WITHIN);
+    let calm_since = world.now();
+    world.check_caught_up(Time::ZERO + calm_since.since(Time::ZERO + retention.kept_for * 10))?;
+    world.settle_messaging()?;
+    while world.has_lasting_notice() {
+        if world.now().since(calm_since) > retention.kept_for + REPAIRED_WITHIN {
+            return Err("a notice still holds long after the last fault".to_owned());
+        }
+        world.run_for(STEP);
+    }
+    for _ in 0..STEPS / 10 {
+        if let Some(host) = free_host(world) {
+            world.act_messaging(host, MessagingAction::Publish);
+        }
+        world.run_for(STEP);
+    }
+    world.check_no_notice_since(calm_since)?;
+    match world.latest_handler() {
+        late if late > HANDLER_LATE_MAX => Err(format!("a handler began {late:?} after the deadline of its query")),
+        _ => Ok(()),
+    }
 }
 
 /// One member asks all others, and each has an answer of 4 KiB.
@@ -121,7 +159,7 @@ fn draw_fault(world: &mut World) -> Result<(), String> {
     let (any, other) = (world.rng().random_range(hosts.clone()), world.rng().random_range(hosts.clone()));
     // The seed stays, so that a member can always join.
     let victim = free_host(world).filter(|host| *host != 0);
-    match (world.rng().random_range(0..12), victim) {
+    match (world.rng().random_range(0..14), victim) {
         (0, _) => {
             let loss = pick(world, [0.0, 0.0, 0.1, 0.3, 0.5]);
             world.set_loss(loss);
@@ -145,16 +183,28 @@ fn draw_fault(world: &mut World) -> Result<(), String> {
                 _ => world.leave(host).map_err(|error| error.to_string())?,
             }
         }
+        (9, _) => world.partition(&[vec![any], hosts.filter(|host| *host != any).collect()]),
+        (10, Some(host)) if world.ground_truth().runs_normally(0) => restart_before_answer(world, host),
         _ => restart_one(world),
     }
     Ok(())
 }
 
-/// Starts a stopped host again, at times with a release that has no messages.
+/// The seed asks. The answer of `host` is lost, and it restarts while the seed still waits.
+fn restart_before_answer(world: &mut World, host: HostIndex) {
+    world.cut(host, 0);
+    world.act_messaging(0, MessagingAction::Query);
+    world.run_for(STEP / 10);
+    world.kill(host);
+    world.end_cut(host, 0);
+    if world.rng().random() { world.restart(host) } else { world.restart_without_data(host) }
+}
+
+/// Starts a stopped host again, at times with an earlier release.
 fn restart_one(world: &mut World) {
     let stopped: Vec<_> = (0..world.host_count()).filter(|host| world.node(*host).is_none()).collect();
     let Some(&host) = stopped.choose(world.rng()) else { return };
-    let is_old = world.rng().random_bool(0.2);
-    world.install(host, if is_old { WIRE_WITH_MESSAGING - 1 } else { WIRE_NEWEST });
+    let wire = pick(world, [WIRE_WITH_MESSAGING - 1, WIRE_WITH_MESSAGING, WIRE_NEWEST, WIRE_NEWEST, WIRE_NEWEST]);
+    world.install(host, wire);
     if world.rng().random() { world.restart(host) } else { world.replace(host) }
 }

@@ -228,7 +228,8 @@ pub const ALL: &[Experiment] = &[
     Experiment {
         name: "messaging",
         about: "values, messages and queries under loss, cuts, pauses, restarts and small bounds: a model checks that \
-                no message comes twice, out of order, or is missing without a notice",
+                no message comes twice, out of order, or is missing without a notice, that notices are prompt and \
+                needed, and that no handler runs twice",
         nodes: 8,
         run: messaging::random_trial,
         targets: &[],

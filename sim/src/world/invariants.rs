@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tidings_core::effect::Event;
 use tidings_core::membership::NodeId;
-use tidings_core::node::Node;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 
@@ -19,8 +18,8 @@ const CHECKED_PER_CHANGE: usize = 8;
 #[derive(Default, Debug)]
 pub(super) struct InvariantChecker {
     published: PublishedVersions,
-    /// The stall figure of each member. A member publishes it without an event.
-    stall_figures: BTreeMap<NodeId, Duration>,
+    /// How often each member has changed its records. A stall figure or the correction of a record causes no event.
+    own_changes: BTreeMap<NodeId, u64>,
     view_changes: u64,
     /// When a member last sent forged gossip.
     forged_gossip_at: Option<Time>,
@@ -65,9 +64,9 @@ impl InvariantChecker {
             return Ok(());
         }
         let me = host.owner();
-        let figure = node.as_tidings().map(Node::published_stall_figure).unwrap_or_default();
-        let has_new_figure = self.stall_figures.insert(me.id, figure).unwrap_or_default() != figure;
-        if host.pending.is_some() || has_new_figure || events.iter().any(|event| is_about(event, me.id)) {
+        let changes = node.counters().own_changes;
+        let has_changed = self.own_changes.insert(me.id, changes) != Some(changes);
+        if host.pending.is_some() || has_changed || events.iter().any(|event| is_about(event, me.id)) {
             let own = node.own_records();
             check::versions_are_used_once(&own)?;
             for (key, version) in own.into_iter().filter(|(key, _)| host.may_list(key)) {

@@ -111,7 +111,7 @@ async fn keep_recent(http: Arc<HttpState>, mut subscriber: Subscriber, kept: wat
         let message = match next {
             None => return,
             Some(Ok(message)) => message,
-            // Every crash of a member gives this notice, also where no event was ever fired.
+            // The loss of any publisher gives this notice, also if it has never fired an event.
             Some(Err(missed)) if missed.reason == MissedReason::SenderLost || kept.borrow().is_empty() => continue,
             Some(Err(missed)) => {
                 tracing::warn!(target: HTTP_LOG, "Consul's events: {missed}");

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use axum::http::HeaderMap;
 use axum::response::Response;
 
-use super::event_stream::{self, EventSource, EventStreamPlace};
+use super::event_stream::{self, EventId, EventSource, EventStreamPlace, transport_of};
 use super::json::{member_told_apart, partition, record};
 use super::types::{EVENT_NAMES, EventJson};
 use crate::api::state::HttpState;
@@ -35,18 +36,23 @@ impl EventFilter {
     }
 }
 
-pub(super) async fn events(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
+pub(super) async fn events(
+    State(http): State<Arc<HttpState>>,
+    query: QueryString,
+    headers: HeaderMap,
+) -> Result<Response, ErrorResponse> {
     let names: Vec<String> = query.values("event").map(str::to_owned).collect();
     if let Some(wrong) = names.iter().find(|name| !EVENT_NAMES.contains(&name.as_str())) {
         let known = EVENT_NAMES.join(", ");
         return Err(ErrorResponse::bad_request(format!("there is no event {wrong:?}; there are {known}")));
     }
-    let place = EventStreamPlace::take(&http)?;
+    let has_gap = EventId::of_request(&headers)?.is_some();
+    let place = EventStreamPlace::take(transport_of(&http))?;
     let reports = match query.value("service") {
         Some(service) => ReportSource::OneService(http.changes.reports_of(service)),
         None => ReportSource::All(http.registry.events()),
     };
-    Ok(place.respond(WantedEvents { reports, wish: EventFilter { names } }))
+    Ok(place.respond(WantedEvents { http, reports, wish: EventFilter { names }, has_gap, sent: 0 }))
 }
 
 enum ReportSource {
@@ -55,12 +61,23 @@ enum ReportSource {
 }
 
 struct WantedEvents {
+    http: Arc<HttpState>,
     reports: ReportSource,
     wish: EventFilter,
+    /// Whether the client has come back, and is yet to be told that it may have missed events.
+    has_gap: bool,
+    sent: u64,
 }
 
 impl EventSource for WantedEvents {
-    async fn next(&mut self, http: &HttpState) -> Option<String> {
+    fn id(&self) -> Option<EventId> {
+        Some(EventId { start: self.http.registry.peer().nonce, number: self.sent })
+    }
+
+    async fn next(&mut self) -> Option<String> {
+        if std::mem::take(&mut self.has_gap) {
+            return Some(line(EventJson::after_reconnect()));
+        }
         loop {
             let report = match &mut self.reports {
                 ReportSource::All(events) => events.next_report().await?,
@@ -68,10 +85,11 @@ impl EventSource for WantedEvents {
             };
             let text = match report {
                 Ok(report) if self.wish.excludes(&report) => None,
-                Ok(report) => event_text(http, &report.into_event(), &self.wish),
+                Ok(report) => event_text(&self.http, &report.into_event(), &self.wish),
                 Err(lagged) => Some(line(EventJson { lost: Some(lagged.0), ..named("lagged") })),
             };
             if text.is_some() {
+                self.sent += 1;
                 return text;
             }
         }
@@ -171,7 +189,7 @@ mod tests {
         let addr = config.bind;
         let http = Arc::new(HttpState::new(services, config, addr, closing.subscribe()));
         let query = QueryString::parse(None).expect("no parameters");
-        let one = async || events(State(Arc::clone(&http)), query.clone()).await;
+        let one = async || events(State(Arc::clone(&http)), query.clone(), HeaderMap::new()).await;
         let mut open = Vec::new();
         for _ in 0..STREAMS_MAX {
             open.push(one().await.expect("there is room"));

@@ -12,7 +12,7 @@ mod identity;
 pub(super) mod json;
 mod key_owner;
 mod measure;
-mod messaging;
+pub(super) mod messaging;
 mod openapi;
 mod operation;
 mod other_members;
@@ -89,6 +89,13 @@ pub(super) struct V2Api {
     kept_events: history::KeptEvents,
     earlier_stats: earlier_stats::EarlierStats,
     open_queries: Arc<messaging::OpenQueries>,
+    followed_topics: Arc<messaging::FollowedTopics>,
+}
+
+impl FromRef<V2Api> for Arc<messaging::OpenQueries> {
+    fn from_ref(api: &V2Api) -> Self {
+        Arc::clone(&api.open_queries)
+    }
 }
 
 impl FromRef<V2Api> for Arc<HttpState> {
@@ -109,12 +116,13 @@ impl V2Api {
         Self {
             kept_events: history::KeptEvents::start(&http),
             earlier_stats: earlier_stats::EarlierStats::start(&http),
+            open_queries: messaging::OpenQueries::new(http.registry.clone(), event_stream::transport_of(&http)),
             http,
             indexes,
             summaries,
             instance_texts: Arc::default(),
             shared_view: Arc::default(),
-            open_queries: Arc::default(),
+            followed_topics: Arc::default(),
         }
     }
 

@@ -137,6 +137,10 @@ class BaseMember:
         """The messages of a topic from now on: each sender's once and in order, or a notice that some are missing."""
         return Stream(self._native.call("subscribe", topic))
 
+    def may_miss_messages(self, topic: str) -> bool:
+        """Whether this member is isolated or has stopped, or a publisher is out of reach. Bypass a cache meanwhile."""
+        return bool(self._native.call("may_miss_messages", topic))
+
     def worker_environment(self) -> dict[str, str]:
         """The variables for a child process whose member joins this one, and shares no name, port or file with it."""
         return dict(self._native.call("worker_variables"))

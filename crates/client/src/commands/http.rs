@@ -17,7 +17,7 @@ use tidings_core::text_file::read_text_file;
 use crate::HTTP_PORT;
 use crate::connector::{self, ClientStream, ClientTls, ConnectError, ResponseBody, ResponseBodyError};
 use crate::exit::{CliFailure, Exit, chain};
-use crate::v2::ErrorJson;
+use crate::v2::{ErrorJson, FIRST_EVENT_ID};
 
 /// Largest response body in bytes. A view with 100,000 instances takes about 50 MiB.
 const ANSWER_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -109,6 +109,8 @@ impl AgentAddress {
 pub(super) struct AgentClient {
     address: AgentAddress,
     token: Option<HeaderValue>,
+    /// The id of the event after which a stream resumes.
+    last_event: Option<HeaderValue>,
     ca: Option<PathBuf>,
     timeout: Duration,
 }
@@ -137,6 +139,22 @@ impl AgentClient {
             ),
             None => variable(TOKEN_VARIABLE).map(|token| token.to_string_lossy().into_owned()),
         };
+        Self::with_token(args, token)
+    }
+
+    /// A client for the port that `tidings run` has opened for this program.
+    ///
+    /// # Errors
+    /// This process does not run below `tidings run`.
+    pub(super) fn of_instance(args: &ApiArgs) -> Result<Self, CliFailure> {
+        let text = |name| variable(name).map(|value| value.to_string_lossy().into_owned());
+        let address = text("TIDINGS_INSTANCE_URL").and_then(|url| url.split_once("/v2/")?.0.parse().ok());
+        let missing = "--for-instance needs TIDINGS_INSTANCE_URL; use it in the command of tidings run SERVICE:PORT";
+        let address = address.ok_or_else(|| CliFailure::new(Exit::Usage, missing))?;
+        Ok(Self::with_token(args, text("TIDINGS_INSTANCE_TOKEN"))?.at(address))
+    }
+
+    fn with_token(args: &ApiArgs, token: Option<String>) -> Result<Self, CliFailure> {
         let token = token.map(|token| {
             let mut value = HeaderValue::from_str(&format!("Bearer {}", token.trim())).map_err(|_| {
                 CliFailure::new(
@@ -147,7 +165,13 @@ impl AgentClient {
             value.set_sensitive(true);
             Ok::<_, CliFailure>(value)
         });
-        Ok(Self { address: args.api.clone(), token: token.transpose()?, ca: args.ca.clone(), timeout: args.timeout })
+        Ok(Self {
+            address: args.api.clone(),
+            token: token.transpose()?,
+            last_event: None,
+            ca: args.ca.clone(),
+            timeout: args.timeout,
+        })
     }
 
     /// Returns a client for another agent, with the same options.
@@ -253,7 +277,8 @@ impl AgentClient {
             let response = self.exchange(method, path, body).await?;
             let (head, body) = response.into_parts();
             if head.status.is_success() {
-                return Ok(AgentEvents { api: self.clone(), body });
+                let api = Self { last_event: head.headers.get(FIRST_EVENT_ID).cloned(), ..self.clone() };
+                return Ok(AgentEvents { api, body, data: None, id: None });
             }
             Err(self.status_failure(head.status, &self.whole(body, self.timeout).await?))
         };
@@ -271,6 +296,9 @@ impl AgentClient {
         request = request.header(ACCEPT, "application/json, text/event-stream, text/plain");
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, token);
+        }
+        if let Some(id) = &self.last_event {
+            request = request.header("last-event-id", id);
         }
         if body.is_some() {
             request = request.header(CONTENT_TYPE, "application/json");
@@ -405,16 +433,29 @@ fn blocking_query(path: &str, index: Option<u64>) -> (String, Duration) {
 pub(super) struct AgentEvents {
     api: AgentClient,
     body: ResponseBody,
+    /// The parts of the event that is being read. They count once it is complete.
+    data: Option<Value>,
+    id: Option<HeaderValue>,
 }
 
 impl AgentEvents {
+    /// A client whose streams resume after the last event of this one.
+    pub(super) const fn resuming(&self) -> &AgentClient {
+        &self.api
+    }
+
+    /// An agent of 0.1.4 sends no ids.
+    pub(super) const fn has_ids(&self) -> bool {
+        self.api.last_event.is_some()
+    }
+
     /// Returns the data of the next event.
     ///
     /// # Errors
     /// The stream ended, because the agent stopped or the connection broke, or an event is too long.
     pub(super) async fn next(&mut self) -> Result<Value, CliFailure> {
-        let Self { api, body } = self;
-        let failure = |error| match error {
+        let Self { api, body, .. } = self;
+        let failure = |api: &AgentClient, error| match error {
             ResponseBodyError::Silence(time) => {
                 let text = format!("the agent at {} sent nothing for {time:?}: it is gone", api.address);
                 CliFailure::new(Exit::Unreachable, text)
@@ -424,11 +465,16 @@ impl AgentEvents {
                 CliFailure::new(Exit::Failed, format!("{} sent an event of more than {limit} bytes", api.address))
             }
         };
-        while let Some(line) = body.line(EVENT_BYTES_MAX, SILENCE_MAX).await.map_err(failure)? {
+        while let Some(line) = body.line(EVENT_BYTES_MAX, SILENCE_MAX).await.map_err(|error| failure(api, error))? {
             // The data of an event is always one line. Other lines hold the event name, which the data repeats, or a
             // comment that keeps the connection open.
             if let Some(data) = line.strip_prefix(b"data:") {
-                return api.json(data.trim_ascii());
+                self.data = Some(api.json(data.trim_ascii())?);
+            } else if let Some(id) = line.strip_prefix(b"id:") {
+                self.id = HeaderValue::from_bytes(id.trim_ascii()).ok();
+            } else if let Some(data) = self.data.take_if(|_| line.trim_ascii().is_empty()) {
+                api.last_event = self.id.take();
+                return Ok(data);
             }
         }
         Err(CliFailure::new(Exit::Unreachable, format!("the agent at {} ended the stream of events", api.address)))

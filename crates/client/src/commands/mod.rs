@@ -17,6 +17,7 @@ mod messaging;
 mod outages;
 mod owner;
 mod read;
+mod reconnect;
 mod registration_body;
 mod rules;
 mod scenario;
@@ -25,6 +26,7 @@ mod show;
 mod situation;
 mod sources;
 mod tags;
+mod target;
 #[cfg(unix)]
 mod template;
 mod top;

@@ -12,6 +12,7 @@ use super::answer::Answer;
 use super::filter::TextFilter;
 use super::http::{AgentClient, member_query, percent_encoded};
 use super::outages::{add_gone_rows, gone};
+use super::reconnect::{ReconnectArgs, ResumingEvents};
 use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, micros, optional, plain, state, wide};
 use super::situation::{self, add_faults, network_lines};
 use super::versions::{outdated_release, release_of};
@@ -131,6 +132,9 @@ pub struct EventsArgs {
     /// Print only events with this name, such as member_down; repeatable
     #[arg(long, value_name = "NAME")]
     event: Vec<String>,
+
+    #[command(flatten)]
+    reconnect: ReconnectArgs,
 }
 
 /// Show the round-trip times from this agent to the other members.
@@ -329,7 +333,13 @@ pub(super) async fn show<T: DeserializeOwned, R>(
         let before = index;
         // The agent answers after a minute even without a change. The same data is not shown again.
         while index == before {
-            let newer = api.get_newer(path, Some(index.unwrap_or_default()));
+            let newer = async {
+                match api.get_newer(path, Some(index.unwrap_or_default())).await {
+                    Ok(newer) => return Ok(newer),
+                    Err(lost) => ReconnectArgs::default().wait_until_ready(&api, lost).await?,
+                }
+                api.get_newer(path, None).await
+            };
             tokio::select! {
                 newer = newer => (index, whole) = newer?,
                 () = screen.output.closed() => return Ok(()),
@@ -486,10 +496,11 @@ pub(super) async fn events(args: EventsArgs, output: &Output) -> Result<(), CliF
     let names = args.event.iter().map(|name| format!("event={}", percent_encoded(name)));
     let query: Vec<String> = service.chain(names).collect();
     let joint = if query.is_empty() { "" } else { "?" };
-    let mut events = api.events(&format!("/v2/events{joint}{}", query.join("&"))).await?;
+    let path = format!("/v2/events{joint}{}", query.join("&"));
+    let mut events = ResumingEvents::open(&api, hyper::Method::GET, path, args.reconnect).await?;
     loop {
         let event = tokio::select! {
-            event = events.next() => event?,
+            event = events.next() => event?.unwrap_or_else(|| serde_json::json!(EventJson::after_reconnect())),
             () = screen.output.closed() => return Ok(()),
         };
         let line = if screen.is_table() { event_line(&api.typed(&event)?) } else { event.to_string() };

@@ -10,6 +10,7 @@ use tidings_core::records::Key;
 use super::answer::Answer;
 use super::http::AgentClient;
 use super::read::{EVERY_SERVICE, instance_status, missing_index_failure, service_path};
+use super::reconnect::ReconnectArgs;
 use super::{Common, ScopeArgs, Screen};
 use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
@@ -34,6 +35,9 @@ pub struct WatchArgs {
     /// Print only instances that match this expression
     #[arg(long, alias = "filter", value_name = "EXPRESSION")]
     selector: Option<String>,
+
+    #[command(flatten)]
+    reconnect: ReconnectArgs,
 }
 
 pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFailure> {
@@ -69,11 +73,21 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
                 other => other.map(|(newer, whole)| (newer, None, Some(whole))),
             }
         };
-        let whole;
-        tokio::select! {
-            asked = asked => (index, any, whole) = asked?,
+        let asked = tokio::select! {
+            asked = asked => asked,
             () = screen.output.closed() => return Ok(()),
-        }
+        };
+        let whole;
+        (index, any, whole) = match asked {
+            Ok(answer) => answer,
+            // The agent has not answered since the start, or since it came back.
+            Err(failure) if index.is_none() && any.is_none() => return Err(failure),
+            Err(lost) => {
+                args.reconnect.wait_until_ready(&api, lost).await?;
+                (index, any) = (None, None);
+                continue;
+            }
+        };
         let now = whole.as_ref().map(by_place).unwrap_or_default();
         for change in changes(&known, &now) {
             if !screen.line(change_line(&screen, &change, &api)?).await {

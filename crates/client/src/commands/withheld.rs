@@ -51,7 +51,7 @@ enum WithheldSubcommand {
 #[group(required = true, multiple = false)]
 struct WithheldChoiceArgs {
     /// The ids of the entries, as tidings withheld shows them
-    #[arg(value_name = "ID")]
+    #[arg(value_name = "ID", value_parser = super::target::name)]
     ids: Vec<String>,
 
     /// All entries that the agent withholds

@@ -87,6 +87,7 @@ impl RegisterArgs {
 struct OwnerArg {
     /// The name or id of the member that has the instance [default: the agent, or else the only member with this id]
     #[arg(long, value_name = "MEMBER", requires = "instance")]
+    #[arg(value_parser = super::target::name)]
     member: Option<String>,
 }
 
@@ -112,6 +113,7 @@ pub struct DeregisterArgs {
     owner: OwnerArg,
 
     /// The id of the instance; tidings get SERVICE lists them
+    #[arg(value_parser = super::target::name)]
     instance: String,
 }
 
@@ -129,6 +131,7 @@ pub struct MaintArgs {
     switch: MaintenanceSwitch,
 
     /// The id of an instance, or HOST:PORT for all instances at that address; without it, all instances of this agent
+    #[arg(value_parser = super::target::name)]
     instance: Option<String>,
 
     /// The reason; every client of the cluster can read it
@@ -158,6 +161,7 @@ pub struct WeightArgs {
     owner: OwnerArg,
 
     /// The id of an instance, or HOST:PORT for all instances at that address; tidings get SERVICE lists both
+    #[arg(value_parser = super::target::name)]
     instance: String,
 
     /// The share of the traffic, 0 to 65535; with 0 the instance gets no traffic
@@ -178,6 +182,7 @@ pub struct DrainArgs {
     owner: OwnerArg,
 
     /// The id of an instance to drain, or HOST:PORT for all instances at that address; the agent continues to run
+    #[arg(value_parser = super::target::name)]
     instance: Option<String>,
 
     /// How long the drain may take; a longer drain is cut off, and this command exits with code 8
@@ -216,6 +221,7 @@ pub struct LeaveArgs {
 pub struct ForgetArgs {
     /// The name or id of the member
     #[arg(required_unless_present = "unreachable")]
+    #[arg(value_parser = super::target::name)]
     member: Option<String>,
 
     /// Remove all unreachable members, and those that are down because they fell silent

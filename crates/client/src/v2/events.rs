@@ -108,3 +108,11 @@ pub struct PastEvent {
     pub instance: Option<Key>,
     pub member_id: Option<String>,
 }
+
+impl EventJson {
+    /// The first event for a client that has come back. It is unknown how many it has missed.
+    pub fn after_reconnect() -> Self {
+        let ts = format!("{:.6}", jiff::Timestamp::now());
+        Self { ts, event: "lagged".into(), reason: Some("reconnected".to_owned()), ..Self::default() }
+    }
+}

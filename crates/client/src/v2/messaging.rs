@@ -7,6 +7,7 @@ use data_encoding::BASE64;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidings::MemberState;
+use tidings::messaging::MissedReason;
 use tidings::messaging::limits::QUERY_TIMEOUT_MAX;
 
 use super::mirrors::MemberStateJson;
@@ -81,9 +82,30 @@ pub enum DeliveryJson {
     Missed {
         reason: String,
         text: String,
+        /// Whether the agent has restarted since the client's last event.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        restarted: bool,
         #[serde(flatten)]
         author: Option<AuthorJson>,
     },
+}
+
+impl DeliveryJson {
+    /// The first event for a client that has come back, and cannot resume.
+    pub fn after_reconnect(restarted: bool) -> Self {
+        let why = if restarted { "the agent has restarted, and has lost its values" } else { "the connection broke" };
+        let reason = MissedReason::Expired.as_str().to_owned();
+        Self::Missed { reason, text: format!("messages may be missing: {why}"), restarted, author: None }
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct TopicJson {
+    /// Whether the agent is isolated or has stopped, or a publisher is out of its reach. Bypass a cache meanwhile.
+    pub may_miss_messages: bool,
+    /// The notice that still holds, for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
 }
 
 /// A query. It goes to the members that meet all its conditions, and without any to all members.
@@ -95,10 +117,10 @@ pub struct QueryRequestJson {
     /// Only members with an instance of this service.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
-    /// Only members with all these tags.
+    /// Only members with all these tags. An empty map is no condition.
     #[serde(default)]
     pub tags: std::collections::BTreeMap<String, String>,
-    /// Only members with one of these names.
+    /// Only members with one of these names. **An empty list is no condition, and asks all members.**
     #[serde(default)]
     pub members: Vec<String>,
     /// How long the members are waited for; 5,000 by default.

@@ -34,6 +34,9 @@ pub use self::registrations::*;
 pub use self::sources::*;
 pub use self::withheld::*;
 
+/// The header of a stream with the id of its beginning. A client that has got no event yet comes back with it.
+pub const FIRST_EVENT_ID: &str = "x-tidings-event-id";
+
 /// The pattern of an id or a hash.
 const HEX_16: &str = "^[0-9a-f]{16}$";
 

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::{AnswerError, HandlerReply, OutgoingQuery};
 use crate::membership::NodeId;
 use crate::time::Time;
-use crate::wire::{MessagingSection, ReplyPart};
+use crate::wire::{MessagingSection, ReplyPart, SenderId};
 
 /// How soon a request is repeated for the first time. The wait then doubles.
 const REPEAT_AFTER: Duration = Duration::from_millis(100);
@@ -37,10 +37,19 @@ struct OpenQuery {
 
 #[derive(Debug)]
 struct AwaitedAnswer {
+    /// The nonce of the start that is asked. No other may run the handler, or say that it has not run.
+    start: u64,
     request_at: Time,
     wait: Duration,
     /// Empty until the first part has come.
     parts: Vec<Option<Bytes>>,
+}
+
+#[derive(Debug)]
+pub(crate) struct QueryRequest {
+    pub(crate) number: u64,
+    pub(crate) to: SenderId,
+    pub(crate) sections: Vec<MessagingSection>,
 }
 
 impl AskedQueries {
@@ -60,27 +69,30 @@ impl AskedQueries {
         self.deadlines.first().map(|(at, _)| *at)
     }
 
-    pub(crate) fn begin(&mut self, now: Time, query: OutgoingQuery) {
-        let OutgoingQuery { number, members, topic, data, timeout } = query;
+    pub(crate) fn begin(&mut self, now: Time, query: OutgoingQuery, members: Vec<SenderId>) {
+        let OutgoingQuery { number, topic, data, timeout, .. } = query;
         if members.is_empty() {
             return;
         }
-        self.requests.extend(members.iter().map(|member| (now, number, *member)));
-        let new = |member| (member, AwaitedAnswer { request_at: now, wait: REPEAT_AFTER, parts: Vec::new() });
+        self.requests.extend(members.iter().map(|member| (now, number, member.id)));
+        let new = |SenderId { id, nonce: start }| {
+            (id, AwaitedAnswer { start, request_at: now, wait: REPEAT_AFTER, parts: Vec::new() })
+        };
         let awaited = members.into_iter().map(new).collect();
         self.deadlines.insert((now + timeout, number));
         self.open.insert(number, OpenQuery { topic, data, deadline: now + timeout, awaited });
     }
 
-    /// The next member whose request is due, with the query or with a request for each missing part.
-    pub(crate) fn take_request(&mut self, now: Time) -> Option<(NodeId, Vec<MessagingSection>)> {
+    /// The next request that is due: the query, or a request for each missing part.
+    pub(crate) fn take_request(&mut self, now: Time) -> Option<QueryRequest> {
         let &(_, number, member) = self.requests.first().filter(|(at, ..)| *at <= now)?;
         let query = self.open.get(&number)?;
         let awaited = query.awaited.get(&member)?;
         let timeout_ms = query.deadline.since(now).as_millis() as u32;
         let missing = (0..).zip(&awaited.parts).filter(|(_, part)| part.is_none());
         let sections = match awaited.parts.is_empty() {
-            true => vec![MessagingSection::Query {
+            true => vec![MessagingSection::AddressedQuery {
+                start: awaited.start,
                 number,
                 timeout_ms,
                 topic: Arc::clone(&query.topic),
@@ -88,9 +100,10 @@ impl AskedQueries {
             }],
             false => missing.map(|(index, _)| MessagingSection::PartWanted { number, index }).collect(),
         };
+        let to = SenderId { id: member, nonce: awaited.start };
         let wait = awaited.wait;
         self.schedule(number, member, now + wait, (wait * 2).min(REPEAT_AFTER_MAX));
-        Some((member, sections))
+        Some(QueryRequest { number, to, sections })
     }
 
     pub(crate) fn note_working(&mut self, now: Time, number: u64, member: NodeId) {
@@ -101,10 +114,12 @@ impl AskedQueries {
     pub(crate) fn add_part(
         &mut self,
         now: Time,
-        member: NodeId,
+        from: SenderId,
         part: ReplyPart,
     ) -> Option<Result<Bytes, AnswerError>> {
-        let awaited = self.open.get_mut(&part.number)?.awaited.get_mut(&member)?;
+        let member = from.id;
+        let query = self.open.get_mut(&part.number)?;
+        let awaited = query.awaited.get_mut(&member).filter(|awaited| awaited.start == from.nonce)?;
         let result = match part.reply {
             HandlerReply::Data(bytes) => {
                 let is_first = awaited.parts.is_empty();
@@ -122,6 +137,8 @@ impl AskedQueries {
             }
             HandlerReply::Failed(text) => Err(AnswerError::Failed(text)),
             HandlerReply::NoHandler => Err(AnswerError::NoHandler),
+            // After the deadline, a member also refuses a query that it has run and forgotten.
+            HandlerReply::Busy if now >= query.deadline => return None,
             HandlerReply::Busy => Err(AnswerError::Busy),
             HandlerReply::Forbidden => Err(AnswerError::Forbidden),
         };
@@ -144,7 +161,7 @@ impl AskedQueries {
         self.requests.insert((at, number, member));
     }
 
-    fn end_wait(&mut self, number: u64, member: NodeId) {
+    pub(crate) fn end_wait(&mut self, number: u64, member: NodeId) {
         let Some(query) = self.open.get_mut(&number) else { return };
         if let Some(awaited) = query.awaited.remove(&member) {
             self.requests.remove(&(awaited.request_at, number, member));

@@ -81,7 +81,7 @@ pub enum AnswerError {
     /// The member has no handler for the topic.
     #[error("it has no handler for the topic")]
     NoHandler,
-    /// The handler has failed, with this text.
+    /// The handler has failed, or its member has restarted. The text says which.
     #[error("its handler has failed: {}", .0.escape_debug())]
     Failed(Arc<str>),
     /// The member has too many queries to handle, or too many answers to keep.

@@ -19,6 +19,8 @@ pub enum MessagingEvent {
     Message(Message),
     /// Messages may be missing, of the topics that the sender may use.
     Missed(Missed, TopicRights),
+    /// The notices that still hold, because further messages may be missed. These replace the earlier ones.
+    LastingNotices(Vec<(Missed, TopicRights)>),
     /// Another member asks this one. The program must reply with [`Reply`](super::MessagingInput::Reply).
     Question(AskedQuery),
     /// What has become of a query at one member. Each member that a query names gives exactly one.
@@ -69,7 +71,7 @@ pub struct Missed {
 pub enum MissedReason {
     /// They were no longer kept when this member asked for them.
     Expired,
-    /// The sender has crashed, or is unreachable for longer than messages are kept.
+    /// The sender has crashed, or is out of reach. Without a sender, this member is isolated.
     SenderLost,
     /// The policy forbade them when they arrived, and has changed since.
     PolicyChanged,
@@ -143,6 +145,8 @@ impl Missed {
     /// The notice for a subscriber whose queue is full.
     #[doc(hidden)]
     pub const SLOW_READER: Self = Self { sender: None, reason: MissedReason::SlowReader };
+
+    pub(crate) const ISOLATED: Self = Self { sender: None, reason: MissedReason::SenderLost };
 }
 
 impl fmt::Display for Missed {
@@ -153,6 +157,7 @@ impl fmt::Display for Missed {
         }
         f.write_str(match self.reason {
             MissedReason::Expired => "they are no longer kept",
+            MissedReason::SenderLost if self.sender.is_none() => "this member reaches no other",
             MissedReason::SenderLost => "their sender has crashed or is out of reach",
             MissedReason::PolicyChanged => "the policy forbade them when they arrived",
             MissedReason::SlowReader => "the subscriber reads too slowly",

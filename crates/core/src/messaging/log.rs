@@ -60,6 +60,8 @@ pub(crate) struct MessageLog {
     /// The sender has said that it keeps no message up to this number.
     dropped_up_to: u64,
     changed_at: Time,
+    /// Since when the position has stood before a gap.
+    waits_since: Option<Time>,
 }
 
 impl HeldMessage {
@@ -88,6 +90,7 @@ impl MessageLog {
             has_begun: false,
             dropped_up_to: 0,
             changed_at: now,
+            waits_since: None,
         }
     }
 
@@ -97,6 +100,10 @@ impl MessageLog {
 
     pub(crate) const fn changed_at(&self) -> Time {
         self.changed_at
+    }
+
+    pub(crate) const fn waits_since(&self) -> Option<Time> {
+        self.waits_since
     }
 
     /// The message with the highest number.
@@ -159,12 +166,14 @@ impl MessageLog {
         let (age, age_of_previous) = (first.age(at.now), first.age_of_previous(at.now));
         if number - 1 > self.position && !is_before_start(age_of_previous) {
             if age_of_previous <= at.retention.kept_for && number - 1 > self.dropped_up_to {
+                self.waits_since.get_or_insert(at.now);
                 return None;
             }
             (self.position, self.has_begun) = (number - 1, true);
             return Some(LogStep::Lose);
         }
         self.has_begun = !is_before_start(age);
+        self.waits_since = None;
         let (_, held) = self.waiting.pop_first()?;
         (self.position, self.head) = (number, Some(held.clone()));
         self.kept.push_back(held.clone());

@@ -13,6 +13,7 @@ pub(crate) mod logs;
 pub(crate) mod questions;
 pub(crate) mod repair_timer;
 mod rights;
+pub(crate) mod socket_wait;
 mod values;
 
 pub use error::{AnswerError, MessagingError};

@@ -37,14 +37,18 @@ impl Questions {
         self.by_id.get(&id).map(|(_, reply)| reply.as_ref())
     }
 
-    /// Returns `false` if there are too many queries, or if this one may be forgotten.
-    pub(crate) fn begin(&mut self, id: QuestionId, deadline: Time) -> bool {
+    /// Returns `false` if there are too many queries, or if this one may be forgotten. It is then never taken.
+    pub(crate) fn begin(&mut self, now: Time, id: QuestionId, timeout: Duration, is_allowed: bool) -> bool {
+        // Forbidden queries must leave room for the others.
+        let limit = if is_allowed { QUESTIONS_MAX } else { QUESTIONS_MAX / 2 };
         let is_new = self.forgotten.get(&id.asker).is_none_or(|(number, _)| id.number > *number);
-        let is_taken = is_new && self.by_id.len() < QUESTIONS_MAX;
+        let is_taken = is_new && self.by_id.len() < limit;
         if is_taken {
-            let end = deadline + REMEMBERED_AFTER_DEADLINE;
+            let end = now + timeout + REMEMBERED_AFTER_DEADLINE;
             self.by_id.insert(id, (end, None));
             self.by_end.insert((end, id));
+        } else {
+            self.note_forgotten(now, id);
         }
         is_taken
     }
@@ -76,14 +80,18 @@ impl Questions {
         let before = self.by_id.len();
         while let Some(&(end, id)) = self.by_end.first().filter(|(end, _)| *end <= now) {
             self.by_end.remove(&(end, id));
-            if self.forgotten.len() < QUESTIONS_MAX || self.forgotten.contains_key(&id.asker) {
-                let (number, at) = self.forgotten.entry(id.asker).or_default();
-                (*number, *at) = (id.number.max(*number), now);
-            }
+            self.note_forgotten(now, id);
             self.answer_bytes -= self.by_id.remove(&id).and_then(|(_, reply)| reply).as_ref().map_or(0, bytes_of);
         }
         if self.by_id.len() < before {
             self.answers.retain(|_, id| self.by_id.contains_key(id));
+        }
+    }
+
+    fn note_forgotten(&mut self, now: Time, id: QuestionId) {
+        if self.forgotten.len() < QUESTIONS_MAX || self.forgotten.contains_key(&id.asker) {
+            let (number, at) = self.forgotten.entry(id.asker).or_default();
+            (*number, *at) = (id.number.max(*number), now);
         }
     }
 }

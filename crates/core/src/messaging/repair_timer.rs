@@ -14,6 +14,8 @@ const AFTER_NEWS: Duration = Duration::from_millis(100);
 const WITH_GAP_MAX: Duration = Duration::from_millis(500);
 /// The longest time between two requests.
 const IDLE_MAX: Duration = Duration::from_secs(2);
+/// At least one in so many requests goes to the successor or a random member.
+const TURNS: u32 = 4;
 
 /// The member that gets a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,7 +35,7 @@ pub(crate) struct RepairTimer {
     source: Option<NodeId>,
     /// A member that has said that it has more.
     ahead: Option<NodeId>,
-    /// The requests since the last one to a source.
+    /// The requests in a row to known partners.
     turn: u32,
     is_successor_next: bool,
 }
@@ -66,23 +68,16 @@ impl RepairTimer {
         let (least, most) = if has_gap { (AFTER_GAP, WITH_GAP_MAX) } else { (AFTER_NEWS / 2, IDLE_MAX) };
         self.interval = (self.interval * 3 / 2).clamp(least, most);
         self.next_at = Some(now + self.interval);
-        if let Some(source) = self.source.take() {
-            self.turn = 0;
-            return Some(RepairPartner::Known(source));
+        self.turn = (self.turn + 1) % TURNS;
+        // A member that always has more of one sender may lack the messages of another.
+        if self.turn != 0
+            && let Some(known) = self.source.take().or_else(|| self.ahead.take())
+        {
+            return Some(RepairPartner::Known(known));
         }
-        self.turn += 1;
-        // Two members that always seem ahead of each other must also ask others.
-        if let Some(ahead) = self.ahead.take_if(|_| !self.turn.is_multiple_of(3)) {
-            return Some(RepairPartner::Known(ahead));
-        }
+        self.turn = 0;
         self.is_successor_next = !self.is_successor_next;
         Some(if self.is_successor_next { RepairPartner::Random } else { RepairPartner::Successor })
-    }
-
-    /// Whether other members have failed to fill the gaps, so that their senders must be asked. If all members did that
-    /// at once, a lost datagram near the root of the tree would bring a sender hundreds of requests.
-    pub(crate) const fn needs_senders(&self) -> bool {
-        self.turn >= 2
     }
 
     pub(crate) fn stop(&mut self) {

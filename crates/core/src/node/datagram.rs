@@ -102,6 +102,7 @@ impl Node {
         self.address_signs.note_gossip(now, known, from);
         let sender = *known.peer;
         self.detector.note_message(now);
+        self.note_gossip_for_notices(now);
         self.check_namesake(now, &sender, out);
         let mut result = Ok(());
         let (mut has_updates, mut theirs, mut rules_hash) = (false, None, had_room_for_rules_hash(body).then_some(0));

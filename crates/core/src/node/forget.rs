@@ -166,8 +166,8 @@ impl Node {
 
     /// Removes a member from the list, with its records.
     pub(super) fn forget_member(&mut self, now: Time, id: NodeId, out: &mut Outbox) {
+        self.note_sender_absent(now, id);
         self.drop_records(id, GoneReason::Forgotten, out);
-        self.note_sender_ends(now, id);
         let Some(entry) = self.roster.remove(id) else { return };
         self.joining.remove_namesake(id);
         self.notices.note_lost(id);

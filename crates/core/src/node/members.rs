@@ -178,7 +178,7 @@ impl Node {
         }
         self.detector.forget(peer.id);
         if let Some((before, _)) = known.filter(|(before, _)| before.nonce != peer.nonce) {
-            self.note_sender_ends(now, peer.id);
+            self.note_sender_absent(now, peer.id);
             self.detector.stalls.forget(peer.id);
             if self.roster.successor() == Some(peer.id) {
                 // The earlier start may still run. It learns of the later one when it answers.
@@ -251,7 +251,7 @@ impl Node {
     /// Marks a member as left, with or without its leave message.
     pub(super) fn mark_left(&mut self, now: Time, peer: Peer, out: &mut Outbox) {
         let id = peer.id;
-        self.note_sender_ends(now, id);
+        self.note_sender_absent(now, id);
         self.notices.note_lost(id);
         self.roster.add_tombstone(id, Generation::new(peer.epoch(), u16::MAX), now);
         let shown = self.roster.set_reported_state(id, MemberState::Left);

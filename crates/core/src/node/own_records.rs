@@ -202,7 +202,8 @@ impl Node {
             restart: if has_left { RestartPhase::None } else { self.own_records.restart },
         };
         let bytes = encode_member(&record).expect("a member record of checked parts is small");
-        let bytes = if has_left && self.has_published() { with_published_mark(&bytes) } else { bytes };
+        let is_marked = self.has_published() && (has_left || self.announces_publishing());
+        let bytes = if is_marked { with_published_mark(&bytes) } else { bytes };
         self.publish_change(now, Key::member(), RecordBody::Live(bytes), out);
         self.reports.report_self(now, me, record, out);
     }

@@ -50,10 +50,13 @@ impl Node {
     /// Notes how late an input comes. After a stall, the first one is often a datagram, and not the wake-up.
     pub(super) fn measure_stall(&mut self, now: Time) {
         let last_input = self.clock.now();
-        if now.since(last_input) >= STALL_MIN && self.roster.present_len() > 0 && self.is_ready() {
+        if now.since(last_input) >= STALL_MIN && self.roster.present_len() > 0 {
             let due = self.detector.next_wake().min(self.clock.next_housekeeping());
             let (at_least, at_most) = (now.since(due.max(last_input)), now.since(last_input));
-            self.detector.stalls.own.note(MeasuredStall { ended: now, at_least, at_most });
+            if self.is_ready() {
+                self.detector.stalls.own.note(MeasuredStall { ended: now, at_least, at_most });
+            }
+            self.note_stall_for_queries(last_input, now, at_least);
         }
     }
 

@@ -133,6 +133,7 @@ impl Node {
             DetectorAction::GreetIfSeed(addr) => self.contacts.ask_suspected_seed(addr, now, &mut self.rng),
             DetectorAction::Suspect(id) => {
                 if self.roster.set_suspect(id, true) {
+                    self.note_sender_absent(now, id);
                     self.reports.schedule_state(now, id, now);
                 }
             }

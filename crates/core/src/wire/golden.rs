@@ -548,3 +548,16 @@ fn version_4_of_stall_figures_and_member_buckets_stays() {
     assert_eq!(decode_answer(&bytes, 4), Ok(answer));
     vectors.check("fleet.txt", include_str!("golden/fleet.txt"));
 }
+
+#[test]
+fn version_4_of_queries_stays() {
+    let data = Bytes::from_static(b"7");
+    let query = MessagingSection::AddressedQuery { start: 9, number: 4, timeout_ms: 5_000, topic: "t".into(), data };
+    let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("shop"), &peer(), 9));
+    builder.messaging(&query).unwrap();
+    let body = builder.finish().split_off(HEADER_BYTES);
+    let mut vectors = Vectors::default();
+    vectors.note(&name(&query), &body);
+    assert_eq!(Sections::new(&body).next(), Some(Ok(Section::Messaging(query))));
+    vectors.check("queries.txt", include_str!("golden/queries.txt"));
+}

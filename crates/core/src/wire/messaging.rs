@@ -38,7 +38,8 @@ const _: () = assert!(MESSAGE_HEAD_BYTES_MAX + MESSAGE_BYTES_MAX + Signature::BY
 /// The highest number of a message: enough for the highest rate in eight thousand years.
 const NUMBER_MAX: u64 = 1 << 48;
 
-/// The field of a leave message which says that the member has published messages. It has no content.
+/// The field of a member's own record which says that it has published messages. It has no content. In wire version 3,
+/// only a leave message has it.
 const HAS_PUBLISHED: u8 = 13;
 
 /// One start of a member.
@@ -113,6 +114,14 @@ pub(crate) enum MessagingSection {
     PartWanted {
         number: u64,
         index: u8,
+    },
+    /// A query that only the start with the nonce `start` takes. It needs wire version 4.
+    AddressedQuery {
+        start: u64,
+        number: u64,
+        timeout_ms: u32,
+        topic: Arc<str>,
+        data: Bytes,
     },
 }
 
@@ -194,7 +203,7 @@ impl MessagingSection {
                 let fits = |one: &LogPosition| one.highest <= NUMBER_MAX && one.gaps.len() <= GAPS_NAMED_MAX;
                 wanted.first <= wanted.last && wanted.positions.iter().all(fits)
             }
-            Self::Query { topic, data, .. } => is_valid_content(topic, data),
+            Self::Query { topic, data, .. } | Self::AddressedQuery { topic, data, .. } => is_valid_content(topic, data),
             Self::Reply(part) => part.is_valid(),
             Self::Dropped(_) | Self::Leaving | Self::Working(_) | Self::PartWanted { .. } => true,
         };
@@ -219,7 +228,7 @@ pub(crate) fn decode_value(content: &[u8]) -> Result<Bytes, WireError> {
     if data.len() <= VALUE_BYTES_MAX { Ok(data) } else { Err(WireError::Invalid("size of a value")) }
 }
 
-/// Adds to the content of a leave message that the member has published messages.
+/// Adds to the content of a member's own record that the member has published messages.
 pub(crate) fn with_published_mark(content: &[u8]) -> Bytes {
     [content, &[HAS_PUBLISHED, 0]].concat().into()
 }

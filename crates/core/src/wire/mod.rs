@@ -98,6 +98,10 @@ pub const WIRE_WITH_MESSAGING: u8 = 3;
 pub(crate) const WIRE_WITH_STALL_LISTS: u8 = 4;
 /// The first wire version that compares members by buckets.
 pub(crate) const WIRE_WITH_MEMBER_BUCKETS: u8 = 4;
+/// The first wire version in which a query names the start that it asks.
+pub(crate) const WIRE_WITH_ADDRESSED_QUERIES: u8 = 4;
+/// The first wire version in which a member announces that it publishes messages.
+pub(crate) const WIRE_WITH_PUBLISHER_MARK: u8 = 4;
 
 /// Why bytes could not be decoded, or a value could not be encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]

@@ -7,7 +7,8 @@ use arc_swap::ArcSwap;
 use tokio::sync::{mpsc, watch};
 
 use tidings_core::messaging::{
-    AskedQuery, HandlerReply, Message, MessagingError, MessagingEvent, MessagingInput, Missed, QueryAnswer, ValueView,
+    AskedQuery, HandlerReply, Message, MessagingError, MessagingEvent, MessagingInput, Missed, QueryAnswer,
+    TopicRights, ValueView,
 };
 use tidings_core::time::Time;
 
@@ -23,6 +24,8 @@ pub(crate) type WaitingQuery = (AskedQuery, Time);
 #[derive(Default, Debug)]
 pub(crate) struct MessageRouter {
     pub(crate) values: ArcSwap<ValueView>,
+    /// The notices that still hold. They change only while `routes` is locked.
+    lasting: ArcSwap<Vec<(Missed, TopicRights)>>,
     routes: Mutex<Routes>,
 }
 
@@ -48,9 +51,18 @@ impl MessageRouter {
     pub(crate) fn subscribe(&self, topic: Arc<str>) -> mpsc::Receiver<Result<Message, Missed>> {
         let (queue, receiver) = mpsc::channel(SUBSCRIBER_QUEUE_MAX);
         self.add_route(|routes| {
-            routes.subscribers.entry(topic).or_default().push(SubscriberQueue { queue, is_behind: false });
+            let mut subscriber = SubscriberQueue { queue, is_behind: false };
+            if let Some(notice) = self.lasting_notice(&topic) {
+                subscriber.push(Err(notice));
+            }
+            routes.subscribers.entry(topic).or_default().push(subscriber);
         });
         receiver
+    }
+
+    /// One of the notices that still hold for a topic.
+    pub(crate) fn lasting_notice(&self, topic: &str) -> Option<Missed> {
+        self.lasting.load().iter().find(|(_, rights)| rights.allows(topic)).map(|(notice, _)| notice.clone())
     }
 
     /// Forgets the subscribers of a topic that have closed their queues.
@@ -99,12 +111,21 @@ impl MessageRouter {
             self.values.store(Arc::new(values.clone()));
         }
         let mut routes = self.lock();
+        for event in &events {
+            if let MessagingEvent::LastingNotices(notices) = event {
+                self.lasting.store(Arc::new(notices.clone()));
+            }
+        }
         events.into_iter().filter_map(|event| routes.route(now, event)).collect()
     }
 
     /// How often a subscriber was told that it reads too slowly.
     pub(super) fn slow_reader_notices(&self) -> u64 {
         self.lock().slow_reader_notices
+    }
+
+    pub(crate) fn count_slow_reader(&self) {
+        self.lock().slow_reader_notices += 1;
     }
 
     /// Ends all subscriptions, handlers, queries and watches, because the member has stopped.
@@ -143,6 +164,7 @@ impl Routes {
                     self.slow_reader_notices += u64::from(subscriber.push(Err(missed.clone())));
                 }
             }
+            MessagingEvent::LastingNotices(_) => {}
             MessagingEvent::Question(query) => return self.offer(now, query),
             MessagingEvent::Answer(answer) => self.pass_on(answer),
         }

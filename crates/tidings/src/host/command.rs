@@ -11,7 +11,7 @@ use tokio::process::{Child, Command};
 
 /// How long the output of a command is read after the command has ended. Processes that it left running may keep the
 /// output open.
-const OUTPUT_AFTER_EXIT_MAX: Duration = Duration::from_millis(100);
+pub const OUTPUT_AFTER_EXIT_MAX: Duration = Duration::from_millis(100);
 
 /// Environment variables that contain the agent's secrets. Commands do not get them.
 pub const SECRET_VARIABLES: [&str; 2] = ["TIDINGS_KEY", "TIDINGS_HTTP_TOKEN"];
@@ -73,7 +73,7 @@ pub async fn run(
     rest: LeftoverProcesses,
     printed: &mut CommandOutput,
 ) -> std::io::Result<ExitStatus> {
-    let (mut child, mut group) = start(prepared(program, arguments))?;
+    let (mut child, group) = start(prepared(program, arguments))?;
     let pipes = child.stdout.take().zip(child.stderr.take());
     let (stdout, stderr) = pipes.ok_or_else(|| std::io::Error::other("it has no output"))?;
     let mut gathering = std::pin::pin!(gather(stdout, stderr, printed));
@@ -86,7 +86,7 @@ pub async fn run(
         }
     };
     if rest == LeftoverProcesses::Keep {
-        group.id = None;
+        group.keep();
     }
     Ok(status)
 }
@@ -175,6 +175,30 @@ pub struct ProcessGroup {
     #[cfg_attr(not(unix), allow(dead_code))]
     id: Option<u32>,
     _awaited: AwaitedChild,
+}
+
+impl ProcessGroup {
+    /// Lets its processes go on.
+    pub fn keep(mut self) {
+        self.id = None;
+    }
+
+    /// Sends SIGTERM to its processes, and kills those that still run after `patience`. `child` is the first of them.
+    pub async fn terminate(self, mut child: Child, patience: Duration) {
+        #[cfg(unix)]
+        if let Some(group) = self.id.and_then(|id| rustix::process::Pid::from_raw(i32::try_from(id).ok()?)) {
+            let _ = rustix::process::kill_process_group(group, rustix::process::Signal::TERM);
+            let ended = async {
+                let _ = child.wait().await;
+                while rustix::process::test_kill_process_group(group).is_ok() {
+                    tokio::time::sleep(patience / 100).await;
+                }
+            };
+            let _ = tokio::time::timeout(patience, ended).await;
+        }
+        #[cfg(not(unix))]
+        let _ = tokio::time::timeout(patience, child.kill()).await;
+    }
 }
 
 #[cfg(unix)]

@@ -11,12 +11,11 @@ use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-use super::{AskedQuery, MessagingError, copied, to_json};
+use super::{AskedQuery, MessagingError, check_exact_topic, copied, to_json};
 use crate::Registry;
 use crate::driver::message_router::WaitingQuery;
 use crate::driver::{DriverCommand, SharedDriverState, WeakDriverHandle};
 use tidings_core::messaging::{HandlerReply, MessagingInput, QuestionId};
-use tidings_core::records::check_name;
 use tidings_core::time::Time;
 
 /// The most queries that [`Registry::answer`] works on at a time, for one topic.
@@ -79,7 +78,7 @@ impl Registry {
     /// # Errors
     /// The topic is not valid, or has a handler at this member already.
     pub fn handle_queries(&self, topic: &str) -> Result<QueryHandler, MessagingError> {
-        check_name("topic", topic).map_err(MessagingError::Name)?;
+        check_exact_topic(topic)?;
         let (shared, topic) = (Arc::clone(self.driver().shared()), Arc::<str>::from(topic));
         let queue = shared.router.add_handler(&topic)?;
         let route = Arc::new(HandlerRoute { shared, topic, ended: std::sync::Once::new() });

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use serde::Serialize;
 use tokio::sync::mpsc;
 
-use super::{Message, MessagingError, Missed, copied, to_json};
+use super::{Message, MessagingError, Missed, check_exact_topic, copied, to_json};
 use crate::Registry;
 use crate::driver::SharedDriverState;
 use tidings_core::messaging::MessagingInput;
-use tidings_core::records::check_name;
+use tidings_core::view::Status;
 
 /// # Messages
 impl Registry {
@@ -30,14 +30,33 @@ impl Registry {
         self.send_messaging(MessagingInput::Publish(topic.into(), to_json(value)?)).await
     }
 
-    /// Subscribes to the messages of exactly this topic, from now on.
+    /// Subscribes to the messages of exactly this topic, from now on. A notice that still holds comes first.
     ///
     /// # Errors
     /// The topic is not valid.
     pub fn subscribe(&self, topic: &str) -> Result<Subscriber, MessagingError> {
-        check_name("topic", topic).map_err(MessagingError::Name)?;
+        check_exact_topic(topic)?;
         let (shared, topic) = (Arc::clone(self.driver().shared()), Arc::<str>::from(topic));
         Ok(Subscriber { queue: shared.router.subscribe(Arc::clone(&topic)), shared, topic })
+    }
+
+    /// Whether messages of a topic may not arrive just now: this member is joining, is isolated or has stopped, or a
+    /// publisher is out of its reach. A publisher that is declared down counts for two minutes. A cache is bypassed
+    /// meanwhile. This is a read of memory, cheap enough for every request.
+    pub fn may_miss_messages(&self, topic: &str) -> bool {
+        self.lasting_notice(topic).is_some() || self.status() != Status::Ready
+    }
+
+    /// A notice that subscribers of a topic have got, and that still holds.
+    pub fn lasting_notice(&self, topic: &str) -> Option<Missed> {
+        self.driver().shared().router.lasting_notice(topic)
+    }
+
+    /// Counts a slow reader behind a subscriber, such as an HTTP client of an agent, and returns its notice.
+    #[doc(hidden)]
+    pub fn note_slow_reader(&self) -> Missed {
+        self.driver().shared().router.count_slow_reader();
+        Missed::SLOW_READER
     }
 }
 

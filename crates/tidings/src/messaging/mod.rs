@@ -37,6 +37,7 @@ use serde::Serialize;
 use crate::Registry;
 use crate::driver::DriverCommand;
 use tidings_core::messaging::MessagingInput;
+use tidings_core::records::check_name;
 
 pub use self::handlers::{Answering, HandlerFailure, IncomingQuery, QueryHandler};
 pub use self::messages::Subscriber;
@@ -60,6 +61,15 @@ impl Registry {
     async fn send_messaging(&self, input: MessagingInput) -> Result<(), MessagingError> {
         self.driver().request(|done| DriverCommand::Messaging(input, Some(done))).await?
     }
+}
+
+/// `*` is allowed in a topic, but whoever waits for one probably expects a wildcard.
+fn check_exact_topic(topic: &str) -> Result<(), MessagingError> {
+    check_name("topic", topic).map_err(MessagingError::Name)?;
+    if topic.contains('*') {
+        tracing::warn!(target: crate::NODE_LOG, "topics have no wildcards, so {topic:?} matches only itself");
+    }
+    Ok(())
 }
 
 fn to_json(value: &(impl Serialize + ?Sized)) -> Result<Bytes, MessagingError> {

@@ -8,7 +8,9 @@ use tidings_core::effect::Event;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::messaging::limits::MessageRetention;
 use tidings_core::messaging::{Message, Missed, MissedReason};
+use tidings_core::node::Node;
 use tidings_core::time::Time;
+use tidings_core::wire::WIRE_WITH_MESSAGING;
 
 use super::MessagingFigures;
 
@@ -29,7 +31,9 @@ pub(super) struct DeliveryModel {
 #[derive(Debug)]
 struct ModelSubscriber {
     began: Time,
-    /// The nonces of the starts that were ever in its view.
+    /// Whether its release announces that it publishes.
+    announces: bool,
+    /// The nonces of the starts that were ever in its view as publishers.
     listed: BTreeSet<u64>,
     positions: BTreeMap<SenderStart, ModelPosition>,
 }
@@ -44,11 +48,14 @@ struct ModelPosition {
 
 impl DeliveryModel {
     /// Notes the events of a process. The first call for it tells when it began.
-    pub(super) fn note_members(&mut self, now: Time, nonce: u64, events: &[Event]) {
-        let new = || ModelSubscriber { began: now, listed: BTreeSet::new(), positions: BTreeMap::new() };
-        let subscriber = self.subscribers.entry(nonce).or_insert_with(new);
+    pub(super) fn note_members(&mut self, now: Time, node: &Node, events: &[Event]) {
+        let announces = node.wire_range().1 > WIRE_WITH_MESSAGING;
+        let new = || ModelSubscriber { began: now, announces, listed: BTreeSet::new(), positions: BTreeMap::new() };
+        let subscriber = self.subscribers.entry(node.peer().nonce).or_insert_with(new);
         for event in events {
-            if let Event::MemberUp(member) = event {
+            if let Event::MemberUp(member) | Event::MemberChanged(member) = event
+                && node.may_publish(member.peer.id)
+            {
                 subscriber.listed.insert(member.peer.nonce);
             }
         }
@@ -92,10 +99,34 @@ impl DeliveryModel {
         missed: &Missed,
         figures: &mut MessagingFigures,
     ) -> Result<(), String> {
-        let sender = missed.sender.as_ref().ok_or("a notice of the node names no sender")?;
+        // An isolation excuses no missing message: the notice about its sender must come too.
+        let Some(sender) = &missed.sender else { return Ok(()) };
+        let announces = self.subscribers.get(&sender.start).is_some_and(|one| one.announces);
+        if announces && !self.published.contains_key(&(sender.id, sender.start)) {
+            return Err(format!("it gets a needless notice: {} has never published", sender.name));
+        }
         let subscriber = self.subscribers.get_mut(&nonce).expect("its events came first");
         subscriber.positions.entry((sender.id, sender.start)).or_default().is_warned = true;
         figures.notices_of_expiry += u64::from(missed.reason == MissedReason::Expired);
+        Ok(())
+    }
+
+    pub(super) fn knows_publisher(&self, subscriber: u64, publisher: u64) -> bool {
+        self.subscribers.get(&subscriber).is_some_and(|one| one.listed.contains(&publisher))
+    }
+
+    /// Checks that a subscriber knows each running publisher as one, and has its last message if that is from `since`.
+    pub(super) fn check_caught_up(&self, nonce: u64, running: &[u64], since: Time) -> Result<(), String> {
+        let subscriber = &self.subscribers[&nonce];
+        for (sender, published) in self.published.iter().filter(|((_, start), _)| running.contains(start)) {
+            let last = subscriber.positions.get(sender).map_or(0, |position| position.last);
+            if sender.1 != nonce && !subscriber.listed.contains(&sender.1) {
+                return Err(format!("it does not know that {} publishes", sender.0));
+            }
+            if subscriber.owed(&published[last..]) > 0 && published.last().is_some_and(|(at, _)| *at >= since) {
+                return Err(format!("its repair of the messages of {} stands still after number {last}", sender.0));
+            }
+        }
         Ok(())
     }
 
@@ -111,7 +142,7 @@ impl DeliveryModel {
         for (sender, published) in &self.published {
             let position = |one: &ModelSubscriber| one.positions.get(sender).copied().unwrap_or_default();
             let ModelPosition { last, is_warned } = position(subscriber);
-            // A member can learn of a sender that it never listed only from another member that has its messages.
+            // A member can learn of a sender whose announcement it lacks only from one that has its messages.
             let known_up_to = match subscriber.listed.contains(&sender.1) {
                 true => published.len(),
                 false => running.iter().map(|other| position(&self.subscribers[other]).last).max().unwrap_or(0),

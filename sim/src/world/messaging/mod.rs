@@ -2,9 +2,10 @@
 //! query at once. A model checks what each of them gets.
 
 mod deliveries;
+mod notices;
 mod queries;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,12 +16,15 @@ use tidings_core::effect::Event;
 use tidings_core::membership::NodeId;
 use tidings_core::messaging::limits::{MessageRetention, QUERY_TIMEOUT};
 use tidings_core::messaging::{HandlerReply, MessagingEvent, MessagingInput, OutgoingQuery};
+use tidings_core::node::Node;
+use tidings_core::time::Time;
 use tidings_core::wire::WIRE_WITH_MESSAGING;
 
 use super::{HostIndex, World};
 use crate::process::Process;
 use crate::units::Size;
 use deliveries::DeliveryModel;
+use notices::NoticeModel;
 use queries::QueryModel;
 
 /// The topic of all messages and queries.
@@ -75,7 +79,10 @@ pub(super) struct MessagingPrograms {
     /// Numbers the actions, so that each has other data.
     serial: u64,
     deliveries: DeliveryModel,
+    notices: NoticeModel,
     queries: QueryModel,
+    /// The hosts that have ever run wire version 3. An asker may still take them to.
+    of_wire_3: BTreeSet<HostIndex>,
     /// The values that each start has set, by its nonce.
     values: BTreeMap<u64, BTreeMap<Arc<str>, Bytes>>,
     figures: MessagingFigures,
@@ -114,7 +121,9 @@ impl World {
             retention,
             serial: 0,
             deliveries: DeliveryModel::default(),
+            notices: NoticeModel::default(),
             queries: QueryModel::default(),
+            of_wire_3: BTreeSet::new(),
             values: BTreeMap::new(),
             figures: MessagingFigures::default(),
         }));
@@ -135,7 +144,13 @@ impl World {
         match &input {
             MessagingInput::SetValue(key, data) => drop(values.insert(Arc::clone(key), data.clone())),
             MessagingInput::RemoveValue(key) => drop(values.remove(key)),
-            MessagingInput::Query(query) => programs.queries.begin(now, node.peer().nonce, query),
+            MessagingInput::Query(query) => {
+                let unaddressed = match node.wire_range().1 {
+                    WIRE_WITH_MESSAGING => (0..self.hosts.len()).collect(),
+                    _ => programs.of_wire_3.clone(),
+                };
+                programs.queries.begin(now, node.peer().nonce, query, unaddressed);
+            }
             MessagingInput::Publish(..) | MessagingInput::Reply(..) => {}
         }
         let result = match action {
@@ -160,6 +175,27 @@ impl World {
         self.check_messaging()
     }
 
+    /// Checks that each subscriber has the last message of each running publisher, if that is from `since` or later.
+    pub(crate) fn check_caught_up(&self, since: Time) -> Result<(), String> {
+        let Some(programs) = &self.messaging else { return Ok(()) };
+        let (hosts, nonces): (Vec<_>, Vec<_>) = self.readers().into_iter().unzip();
+        hosts.iter().zip(&nonces).try_for_each(|(host, nonce)| {
+            programs.deliveries.check_caught_up(*nonce, &nonces, since).map_err(|what| format!("host {host}: {what}"))
+        })
+    }
+
+    /// Whether a notice still holds at a subscriber that suspects no partition.
+    pub(crate) fn has_lasting_notice(&self) -> bool {
+        let holds = |nonce| self.messaging.as_ref().is_some_and(|programs| programs.notices.holds(nonce));
+        let partition = |host| self.node(host).and_then(Process::as_tidings).and_then(Node::partition_since);
+        self.readers().into_iter().any(|(host, nonce)| holds(nonce) && partition(host).is_none())
+    }
+
+    /// The latest beginning of a handler after the deadline of its query.
+    pub(crate) fn latest_handler(&self) -> Duration {
+        self.messaging.as_ref().map_or(Duration::ZERO, |programs| programs.queries.latest_run)
+    }
+
     pub(crate) fn messaging_figures(&self) -> Option<&MessagingFigures> {
         self.messaging.as_ref().map(|programs| &programs.figures)
     }
@@ -170,14 +206,22 @@ impl World {
             return Vec::new();
         };
         let (now, me, mut replies) = (self.net.now, node.peer(), Vec::new());
-        programs.deliveries.note_members(now, me.nonce, events);
-        let MessagingPrograms { deliveries, queries, figures, load, .. } = &mut **programs;
+        programs.deliveries.note_members(now, node, events);
+        programs.of_wire_3.extend((node.wire_range().1 == WIRE_WITH_MESSAGING).then_some(host));
+        let MessagingPrograms { deliveries, notices, queries, figures, load, .. } = &mut **programs;
         let checked = node.take_messaging_events().into_iter().try_for_each(|event| match event {
             MessagingEvent::Value(_) => Ok(()),
             MessagingEvent::Message(message) => deliveries.note_message(now, &me, &message, figures),
-            MessagingEvent::Missed(missed, _) => deliveries.note_notice(me.nonce, &missed, figures),
+            MessagingEvent::Missed(missed, _) => {
+                notices.note_notice(now, me.nonce, &missed);
+                deliveries.note_notice(me.nonce, &missed, figures)
+            }
+            MessagingEvent::LastingNotices(lasting) => {
+                notices.note_lasting(me.nonce, !lasting.is_empty());
+                Ok(())
+            }
             MessagingEvent::Question(query) => {
-                let answer = queries.note_question(&me, &query, load.answer_bytes)?;
+                let answer = data_of(queries.note_question(now, host, &me, &query)?, load.answer_bytes);
                 replies.push(MessagingInput::Reply(query.id, HandlerReply::Data(answer)));
                 Ok(())
             }
@@ -192,6 +236,8 @@ impl World {
 
     fn messaging_input(&mut self, host: HostIndex, action: MessagingAction) -> Option<MessagingInput> {
         let node = self.hosts[host].node.as_ref()?.as_tidings().filter(|_| self.reads_messages(host))?;
+        // A program gets its member only after the first input.
+        node.own_records().first()?;
         let programs = self.messaging.as_mut()?;
         programs.serial += 1;
         let (serial, load, topic) = (programs.serial, programs.load, SIMULATED_TOPIC.into());

@@ -1,20 +1,33 @@
-//! The model of queries: a handler runs at most once, and the asker gets exactly one result of each member.
+//! The model of queries: a host runs its handler at most once and in time, however often it restarts. The asker gets
+//! exactly one result of each member, and none denies a run.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use bytes::Bytes;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::messaging::{AnswerError, AskedQuery, OutgoingQuery, QueryAnswer};
 use tidings_core::time::Time;
 
 use super::{MessagingFigures, data_of};
 use crate::units::Size;
+use crate::world::HostIndex;
 
 #[derive(Default, Debug)]
 pub(super) struct QueryModel {
     open: BTreeMap<u64, ModelQuery>,
-    /// The numbers of the queries that each start has handled, with its nonce.
-    handled: BTreeSet<(u64, u64)>,
+    history: BTreeMap<u64, QueryHistory>,
+    /// The latest beginning of a handler after the deadline of its query.
+    pub(super) latest_run: Duration,
+}
+
+#[derive(Debug)]
+struct QueryHistory {
+    deadline: Time,
+    /// The hosts at which the query cannot name the start, because the asker or that start has wire version 3.
+    unaddressed: BTreeSet<HostIndex>,
+    /// The start that has run the handler on each host.
+    runs: BTreeMap<HostIndex, Peer>,
+    denied: BTreeSet<NodeId>,
 }
 
 #[derive(Debug)]
@@ -26,18 +39,33 @@ struct ModelQuery {
 }
 
 impl QueryModel {
-    pub(super) fn begin(&mut self, now: Time, asker: u64, query: &OutgoingQuery) {
+    pub(super) fn begin(&mut self, now: Time, asker: u64, query: &OutgoingQuery, unaddressed: BTreeSet<HostIndex>) {
+        let deadline = now + query.timeout;
+        let history = QueryHistory { deadline, unaddressed, runs: BTreeMap::new(), denied: BTreeSet::new() };
+        self.history.insert(query.number, history);
         let awaited = query.members.iter().copied().collect();
         self.open.insert(query.number, ModelQuery { asker, began: now, awaited });
     }
 
-    /// Returns the answer. The data of a query is its number.
-    pub(super) fn note_question(&mut self, me: &Peer, query: &AskedQuery, size: Size) -> Result<Bytes, String> {
+    /// Returns the number from which the answer is made. The data of a query is its number.
+    pub(super) fn note_question(
+        &mut self,
+        now: Time,
+        host: HostIndex,
+        me: &Peer,
+        query: &AskedQuery,
+    ) -> Result<u64, String> {
         let number = u64::from_le_bytes(*query.data.first_chunk().ok_or("a query has lost its data")?);
-        if !self.handled.insert((me.nonce, number)) {
+        let history = self.history.get_mut(&number).ok_or("no member has asked this query")?;
+        self.latest_run = self.latest_run.max(now.since(history.deadline));
+        let is_addressed = !history.unaddressed.contains(&host);
+        if is_addressed && history.denied.contains(&me.id) {
+            return Err(format!("its handler runs for the query {number}, whose result has denied that"));
+        }
+        if history.runs.insert(host, *me).is_some_and(|before| is_addressed || before.nonce == me.nonce) {
             return Err(format!("its handler runs a second time for the query {number}"));
         }
-        Ok(data_of(number ^ me.id.0, size))
+        Ok(number ^ me.id.0)
     }
 
     pub(super) fn note_answer(
@@ -55,7 +83,14 @@ impl QueryModel {
                 return Err(format!("{member} has not given this answer to the query {number}"));
             }
             Err(AnswerError::TimedOut) => figures.answers_timed_out += 1,
-            _ => {}
+            Ok(_) | Err(AnswerError::Failed(_)) => {}
+            Err(denial) => {
+                let history = self.history.get_mut(&number).expect("it began with the query");
+                history.denied.insert(member);
+                if history.runs.values().any(|start| start.id == member) {
+                    return Err(format!("{member} has run the query {number}, but the result is: {denial}"));
+                }
+            }
         }
         query.awaited.remove(&member);
         if query.awaited.is_empty() {

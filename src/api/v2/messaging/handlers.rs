@@ -4,28 +4,31 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
+use axum::routing::post;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
 use super::{LastParameter, author_of, bytes_of};
-use crate::api::state::HttpState;
-use crate::api::v2::V2Api;
 use crate::api::v2::event_stream::{EventSource, EventStreamPlace, event_text};
 use crate::api::v2::types::{AnswerRequestJson, DataJson, HandledQueryJson, millis};
 use crate::api::v2::write::{done, read};
 use crate::http::error_response::ErrorResponse;
+use crate::http::listener::Transport;
 use crate::http::request_json::RequestJson;
 use crate::services::requester::require_topic;
+use tidings::Registry;
 use tidings::messaging::{IncomingQuery, QueryHandler};
 
 /// The most queries that one client has got and not answered. Further ones wait.
 const UNANSWERED_MAX: usize = 256;
 
 /// The queries that wait for the answer of a client, by their ids. Dropping the sender tells their handler of the end.
-#[derive(Default)]
-pub(in crate::api::v2) struct OpenQueries {
+pub(in crate::api) struct OpenQueries {
+    registry: Registry,
+    transport: Transport,
     by_id: Mutex<BTreeMap<String, (IncomingQuery, oneshot::Sender<()>)>>,
     count: AtomicU64,
 }
@@ -44,17 +47,17 @@ struct OpenQueryGuard {
 }
 
 pub(super) async fn handle(
-    State(api): State<V2Api>,
+    State(open): State<Arc<OpenQueries>>,
     LastParameter(topic): LastParameter,
 ) -> Result<Response, ErrorResponse> {
     require_topic(&topic)?;
-    let place = EventStreamPlace::take(&api.http)?;
-    let handler = api.http.registry.handle_queries(&topic)?;
-    Ok(place.respond(HandlerEvents { handler, open: api.open_queries, unanswered: JoinSet::new() }))
+    let place = EventStreamPlace::take(open.transport.clone())?;
+    let handler = open.registry.handle_queries(&topic)?;
+    Ok(place.respond(HandlerEvents { handler, open, unanswered: JoinSet::new() }))
 }
 
 pub(super) async fn answer(
-    State(api): State<V2Api>,
+    State(open): State<Arc<OpenQueries>>,
     LastParameter(id): LastParameter,
     RequestJson(body): RequestJson,
 ) -> Result<Response, ErrorResponse> {
@@ -63,7 +66,7 @@ pub(super) async fn answer(
     if error.is_some() && !data.is_empty() {
         return Err(ErrorResponse::bad_request("the body: give data or an error, not both"));
     }
-    let query = api.open_queries.take_for_client(&id)?;
+    let query = open.take_for_client(&id)?;
     match error {
         Some(error) => query.fail(&error),
         None => query.answer(data)?,
@@ -72,6 +75,18 @@ pub(super) async fn answer(
 }
 
 impl OpenQueries {
+    pub(in crate::api) fn new(registry: Registry, transport: Transport) -> Arc<Self> {
+        Arc::new(Self { registry, transport, by_id: Mutex::default(), count: AtomicU64::new(0) })
+    }
+
+    /// The two routes, for a port that lacks the rest of `/v2`.
+    pub(in crate::api) fn routes<S>(self: Arc<Self>) -> Router<S> {
+        Router::new()
+            .route("/v2/handlers/{*topic}", post(handle))
+            .route("/v2/answers/{query}", post(answer))
+            .with_state(self)
+    }
+
     fn take_for_client(&self, id: &str) -> Result<IncomingQuery, ErrorResponse> {
         let mut by_id = self.lock();
         by_id.get(id).map_or(Ok(()), |(query, _)| require_topic(&query.topic))?;
@@ -85,7 +100,7 @@ impl OpenQueries {
 }
 
 impl EventSource for HandlerEvents {
-    async fn next(&mut self, http: &HttpState) -> Option<String> {
+    async fn next(&mut self) -> Option<String> {
         let query = loop {
             tokio::select! {
                 Some(_) = self.unanswered.join_next() => {}
@@ -93,7 +108,8 @@ impl EventSource for HandlerEvents {
             }
         };
         // The nonce keeps a late answer from meeting a query of the agent's next start.
-        let id = format!("{:016x}-{}", http.registry.peer().nonce, self.open.count.fetch_add(1, Ordering::Relaxed));
+        let id =
+            format!("{:016x}-{}", self.open.registry.peer().nonce, self.open.count.fetch_add(1, Ordering::Relaxed));
         let event = HandledQueryJson {
             id: id.clone(),
             topic: Arc::clone(&query.topic),

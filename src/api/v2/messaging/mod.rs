@@ -3,6 +3,7 @@
 mod handlers;
 mod messages;
 mod queries;
+mod recent_deliveries;
 mod values;
 
 use axum::extract::{FromRequestParts, Path};
@@ -10,11 +11,13 @@ use axum::http::Method;
 use axum::http::request::Parts;
 use bytes::Bytes;
 
-pub(super) use self::handlers::OpenQueries;
+pub(in crate::api) use self::handlers::OpenQueries;
+pub(super) use self::messages::FollowedTopics;
 use super::operation::Operation;
 use super::parameters::{INDEX, OF_VALUE_MEMBER, QUERY_ID, STREAM, TOPIC, VALUE_KEY, VALUE_PREFIX, VALUES_UNDER, WAIT};
 use super::types::{
-    AnswerRequestJson, AuthorJson, DataJson, DataRequestJson, DoneJson, QueryAnswersJson, QueryRequestJson, ValuesJson,
+    AnswerRequestJson, AuthorJson, DataJson, DataRequestJson, DoneJson, QueryAnswersJson, QueryRequestJson, TopicJson,
+    ValuesJson,
 };
 use crate::http::error_response::ErrorResponse;
 use tidings::messaging::MessageSender;
@@ -50,11 +53,16 @@ pub(super) fn operations() -> Vec<Operation> {
             .details(
                 "The event `message` has `topic`, `number`, the data and the sender. The event `missed` stands where \
                  messages may be missing. It has a `text`, the sender if there is one, and as its `reason` one of \
-                 `expired`, `sender_lost`, `policy_changed` and `slow_reader`. A client that connects again may have \
-                 missed messages too.",
+                 `expired`, `sender_lost`, `policy_changed` and `slow_reader`. A client that connects again sends the \
+                 last `id` as `Last-Event-ID`. The stream then resumes, or begins with `missed`. That has \
+                 `restarted: true` if the agent has restarted, and has lost its values.",
             )
             .with(&[TOPIC])
             .answers_raw(200, EVENT_STREAM, "An endless stream. A comment every 15 s keeps the connection open."),
+        Operation::new(Method::GET, "/v2/topics/{topic}", messages::topic)
+            .about("topic", "Whether a notice of missed messages still holds for a topic.")
+            .with(&[TOPIC])
+            .answers::<TopicJson>(),
         Operation::new(Method::POST, "/v2/queries/{topic}", queries::ask)
             .about("query", "Ask members, and wait until each has a result.")
             .details(

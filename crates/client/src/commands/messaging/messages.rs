@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::{data_of, path_of, shown};
 use crate::commands::Common;
+use crate::commands::reconnect::{ReconnectArgs, ResumingEvents};
 use crate::exit::CliFailure;
 use crate::output::table::{YELLOW, printable};
 use crate::output::{Output, jsonl};
@@ -45,6 +46,9 @@ pub struct SubscribeArgs {
 
     /// The topic, such as cache/invalidate
     topic: String,
+
+    #[command(flatten)]
+    reconnect: ReconnectArgs,
 }
 
 pub(in crate::commands) async fn publish(args: PublishArgs, output: &Output) -> Result<(), CliFailure> {
@@ -55,11 +59,12 @@ pub(in crate::commands) async fn publish(args: PublishArgs, output: &Output) -> 
 
 pub(in crate::commands) async fn subscribe(args: SubscribeArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let mut events = api.events(&path_of("messages", "topic", &args.topic)?).await?;
+    let mut events =
+        ResumingEvents::open(&api, Method::GET, path_of("messages", "topic", &args.topic)?, args.reconnect).await?;
     tracing::info!("subscribed to {:?}", args.topic);
     loop {
         let event = tokio::select! {
-            event = events.next() => event?,
+            event = events.next() => event?.unwrap_or_else(|| json!(DeliveryJson::after_reconnect(false))),
             () = screen.output.closed() => return Ok(()),
         };
         let line = if screen.is_table() { delivery_line(&api.typed(&event)?) } else { event.to_string() };

@@ -1,6 +1,7 @@
 //! The commands for values, messages and queries, and how they take and show data.
 
 pub(super) mod handler;
+mod handler_command;
 pub(super) mod messages;
 pub(super) mod query;
 pub(super) mod values;
@@ -21,6 +22,9 @@ const INPUT_BYTES_MAX: u64 = 64 * 1024;
 /// The path of a route with a topic or a key. `what` says which of the two it is.
 fn path_of(route: &str, what: &'static str, name: &str) -> Result<String, CliFailure> {
     check_name(what, name).map_err(|error| CliFailure::new(Exit::Usage, error.to_string()))?;
+    if what == "topic" && name.contains('*') {
+        tracing::warn!("topics have no wildcards, so {name:?} matches only itself");
+    }
     Ok(format!("/v2/{route}/{}", percent_encoded(name)))
 }
 

@@ -12,7 +12,7 @@ use crate::membership::NodeId;
 use crate::messaging::absences::SenderStanding;
 use crate::messaging::limits::MESSAGES_PER_SECOND;
 use crate::messaging::log::{HeldMessage, LogStep, MessageLog};
-use crate::messaging::{Message, MessagingError, MessagingEvent, Missed, MissedReason};
+use crate::messaging::{Message, MessagingError, MessagingEvent, Missed, MissedReason, TopicRights};
 use crate::node::Node;
 use crate::rate_limit::TokenBucket;
 use crate::time::Time;
@@ -99,8 +99,7 @@ impl Node {
             }
             let is_fetched = until == 0;
             self.counters.messages_fetched += u64::from(is_fetched);
-            self.store_message(now, held, until);
-            if is_fetched || shows_gap {
+            if self.store_message(now, held, until) && (is_fetched || shows_gap) {
                 self.messaging.repairs.timer.note_source(now, from);
             }
         }
@@ -138,6 +137,7 @@ impl Node {
         let (at, is_own) = (self.log_moment(now), sender == self.own_sender());
         let steps = self.messaging.logs.advance(sender, is_own, at);
         let Some(log) = self.messaging.logs.get(sender).filter(|_| !steps.is_empty()) else { return };
+        let newest_age = log.newest().map_or(Duration::ZERO, |held| held.age(now));
         let (described, signer) = (Arc::clone(&log.sender), log.signer.clone());
         let rights = self.topic_rights(signer.as_ref().map(|signer| &signer.certified));
         self.report_earlier_policy_of(sender);
@@ -155,41 +155,57 @@ impl Node {
                     let message = Message { sender: Arc::clone(&described), number, topic, data };
                     self.messaging.events.push(MessagingEvent::Message(message));
                 }
-                LogStep::Deliver(_) | LogStep::Lose => self.report_missed(sender, None, MissedReason::Expired),
+                LogStep::Deliver(_) | LogStep::Lose => self.report_missed(sender, MissedReason::Expired),
             }
             if self.standing_of(sender) != SenderStanding::Reachable {
-                self.messaging.absences.renew(now, sender);
+                self.messaging.absences.renew(now, sender, newest_age);
             }
         }
     }
 
     /// Tells the subscribers of a sender's topics that they may have missed some of its messages.
-    pub(super) fn report_missed(&mut self, sender: SenderId, name: Option<Arc<str>>, reason: MissedReason) {
+    pub(super) fn report_missed(&mut self, sender: SenderId, reason: MissedReason) {
+        self.counters.message_gaps += 1;
+        let (missed, rights) = self.notice(sender, None, reason);
+        self.messaging.events.push(MessagingEvent::Missed(missed, rights));
+    }
+
+    /// A notice about a sender, with the topics that it concerns.
+    pub(super) fn notice(
+        &self,
+        sender: SenderId,
+        name: Option<Arc<str>>,
+        reason: MissedReason,
+    ) -> (Missed, TopicRights) {
         let log = self.messaging.logs.get(sender);
         let described = log.map_or_else(|| self.describe_sender(sender, name), |log| Arc::clone(&log.sender));
         let certified = log.and_then(|log| log.signer.as_ref()).map(|signer| &signer.certified);
         let rights = self.topic_rights(certified.or_else(|| self.certificate_of(sender.id)));
-        self.counters.message_gaps += u64::from(reason != MissedReason::SenderLost);
-        self.messaging.events.push(MessagingEvent::Missed(Missed { sender: Some(described), reason }, rights));
+        (Missed { sender: Some(described), reason }, rights)
     }
 
-    fn store_message(&mut self, now: Time, held: HeldMessage, until: u64) {
-        let sender = held.sent.sender;
+    /// Returns whether there was room for it. Only then has the repair made progress.
+    fn store_message(&mut self, now: Time, held: HeldMessage, until: u64) -> bool {
+        let SentMessage { sender, number, .. } = *held.sent;
         match self.messaging.spreading.due.len() {
             _ if until == 0 => {}
             ..DUE_MAX => self.messaging.spreading.due.push_back((until, held.clone())),
             _ => self.counters.messages_limited += 1,
         }
         self.messaging.logs.insert(held);
-        self.messaging.repairs.timer.note_news(now);
         self.advance_log(now, sender);
+        let is_stored = self.messaging.logs.get(sender).is_some_and(|log| !log.is_new(number));
+        if is_stored {
+            self.messaging.repairs.timer.note_news(now);
+        }
+        is_stored
     }
 
     /// A sender may have got a new policy before this member, and its first messages under it were dropped here.
     fn report_earlier_policy_of(&mut self, sender: SenderId) {
         if self.messaging.spreading.forbidden.get(&sender).is_some_and(|hash| *hash != self.hash_of_rules()) {
             self.messaging.spreading.forbidden.remove(&sender);
-            self.report_missed(sender, None, MissedReason::PolicyChanged);
+            self.report_missed(sender, MissedReason::PolicyChanged);
         }
     }
 }

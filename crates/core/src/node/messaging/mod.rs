@@ -2,11 +2,13 @@
 //!
 //! - `values`: the records with values, and the view of them
 //! - `messages`: publishing, passing on and delivering; `repair`: fetching what was missed
-//! - `senders`: senders that are lost; `leaving`: waiting until the own messages have spread
+//! - `senders`: whose messages are taken; `notices`: senders that are lost or out of reach
+//! - `leaving`: waiting until the own messages have spread
 //! - `queries`: asking and answering; `pace`: the limits that keep all this from crowding out other traffic
 
 mod leaving;
 mod messages;
+mod notices;
 mod pace;
 mod queries;
 mod repair;
@@ -38,6 +40,7 @@ pub(super) struct Messaging {
     spreading: messages::Spreading,
     repairs: repair::Repairs,
     absences: SenderAbsences,
+    reach: notices::Reach,
     strangers: senders::Strangers,
     departure: Option<leaving::Departure>,
     queries: queries::Queries,
@@ -56,6 +59,7 @@ impl Messaging {
             spreading: messages::Spreading::new(now),
             repairs: repair::Repairs::default(),
             absences: SenderAbsences::default(),
+            reach: notices::Reach::default(),
             strangers: senders::Strangers::default(),
             departure: None,
             queries: queries::Queries::new(now),
@@ -138,7 +142,14 @@ impl Node {
         match input {
             MessagingInput::SetValue(key, data) => return self.change_value(now, &key, Some(&data), out),
             MessagingInput::RemoveValue(key) => return self.change_value(now, &key, None, out),
-            MessagingInput::Publish(topic, data) => self.publish_message(now, topic, data),
+            MessagingInput::Publish(topic, data) => {
+                let is_first = !self.has_published();
+                self.publish_message(now, topic, data);
+                if is_first && self.announces_publishing() {
+                    self.publish_self(now, false, out);
+                    self.flush(now, out);
+                }
+            }
             MessagingInput::Query(query) => return self.begin_query(now, query),
             MessagingInput::Reply(id, reply) => self.reply_to_query(now, id, reply, out),
         }
@@ -159,13 +170,15 @@ impl Node {
             MessagingSection::Wanted(wanted) => self.on_messages_wanted(now, from.id, &wanted, out),
             MessagingSection::Dropped(up_to) => self.on_messages_dropped(now, SenderId::of(from), up_to),
             MessagingSection::Leaving => self.ask_sender(now, SenderId::of(from), out),
-            MessagingSection::Query { number, timeout_ms, topic, data } => {
+            MessagingSection::AddressedQuery { start, .. } if start != self.peer().nonce => {}
+            MessagingSection::Query { number, timeout_ms, topic, data }
+            | MessagingSection::AddressedQuery { number, timeout_ms, topic, data, .. } => {
                 let query =
                     queries::ArrivedQuery { number, timeout: Duration::from_millis(timeout_ms.into()), topic, data };
                 self.on_query(now, from, query, out);
             }
             MessagingSection::Working(number) => self.messaging.queries.asked.note_working(now, number, from.id),
-            MessagingSection::Reply(part) => self.on_reply_part(now, from.id, part),
+            MessagingSection::Reply(part) => self.on_reply_part(now, SenderId::of(from), part),
             MessagingSection::PartWanted { number, index } => self.on_part_wanted(now, from, number, index, out),
         }
     }
@@ -174,6 +187,7 @@ impl Node {
     pub(super) fn wake_messaging(&mut self, now: Time, out: &mut Outbox) {
         self.end_timed_out_queries(now);
         self.request_missed_messages(now, out);
+        self.review_senders_if_due(now);
     }
 
     /// Sends what waits, as far as the pace allows. It comes after all other datagrams of the input.
@@ -190,6 +204,7 @@ impl Node {
         self.messaging.tidied_at = now;
         self.messaging.queries.questions.remove_old(now);
         self.expire_messages(now);
+        self.review_strangers(now);
         self.review_senders(now);
     }
 

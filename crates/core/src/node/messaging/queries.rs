@@ -7,22 +7,32 @@ use bytes::Bytes;
 
 use crate::effect::{InputError, Outbox};
 use crate::membership::{NodeId, Peer};
-use crate::messaging::asked::AskedQueries;
+use crate::messaging::asked::{AskedQueries, QueryRequest};
 use crate::messaging::limits::{QUERIES_PER_SECOND, QUERY_TIMEOUT_MAX};
 use crate::messaging::questions::Questions;
+use crate::messaging::socket_wait::SocketWait;
 use crate::messaging::{
     AnswerError, AskedQuery, HandlerReply, MessagingError, MessagingEvent, OutgoingQuery, QueryAnswer, QuestionId,
 };
 use crate::node::Node;
 use crate::rate_limit::TokenBucket;
 use crate::time::Time;
-use crate::wire::{MessagingSection, ReplyPart, SenderId, WIRE_OLDEST, WIRE_WITH_MESSAGING};
+use crate::wire::{
+    MessagingSection, ReplyPart, SenderId, WIRE_OLDEST, WIRE_WITH_ADDRESSED_QUERIES, WIRE_WITH_MESSAGING,
+};
+
+/// The failure of a query whose member has started again before it answered.
+const RESTARTED: &str = "the member has restarted; the handler may have run, and is not run again";
+
+/// An input that is this late shows a stall.
+const LATE_MIN: Duration = Duration::from_millis(50);
 
 #[derive(Debug)]
 pub(super) struct Queries {
     rate: TokenBucket,
     pub(super) asked: AskedQueries,
     pub(super) questions: Questions,
+    socket_wait: SocketWait,
 }
 
 /// A query as it has come from its asker.
@@ -37,7 +47,12 @@ pub(super) struct ArrivedQuery {
 impl Queries {
     pub(super) fn new(now: Time) -> Self {
         let rate = TokenBucket::new(QUERIES_PER_SECOND, QUERIES_PER_SECOND, now);
-        Self { rate, asked: AskedQueries::default(), questions: Questions::default() }
+        Self {
+            rate,
+            asked: AskedQueries::default(),
+            questions: Questions::default(),
+            socket_wait: SocketWait::default(),
+        }
     }
 
     pub(super) fn check_rate(&self, now: Time) -> Result<(), MessagingError> {
@@ -55,29 +70,46 @@ impl Node {
         self.counters.queries_asked += 1;
         query.members.sort_unstable();
         query.members.dedup();
+        let mut starts = Vec::new();
         for member in std::mem::take(&mut query.members) {
             match self.why_not_asked(member) {
                 Some(error) => self.report_answer(query.number, member, Err(error)),
-                None => query.members.push(member),
+                None => starts.extend(self.start_of(member)),
             }
         }
-        self.messaging.queries.asked.begin(now, query);
+        self.messaging.queries.asked.begin(now, query, starts);
         Ok(())
     }
 
     /// Sends the next request that is due. Returns whether there was one.
     pub(super) fn send_query_request(&mut self, now: Time, out: &mut Outbox) -> bool {
-        let Some((member, sections)) = self.messaging.queries.asked.take_request(now) else { return false };
+        let Some(QueryRequest { number, to, sections }) = self.messaging.queries.asked.take_request(now) else {
+            return false;
+        };
+        if self.start_of(to.id).is_some_and(|start| start != to) {
+            self.messaging.queries.asked.end_wait(number, to.id);
+            self.report_answer(number, to.id, Err(AnswerError::Failed(RESTARTED.into())));
+            return true;
+        }
         for section in sections {
-            self.send_about_query(now, member, section, out);
+            if let Some(section) = self.in_wire_version_of(to.id, section) {
+                self.send_about_query(now, to.id, section, out);
+            }
         }
         true
     }
 
-    pub(super) fn on_reply_part(&mut self, now: Time, from: NodeId, part: ReplyPart) {
+    /// Notes that no input has come between two times, and that one was due `late` before the second.
+    pub(in crate::node) fn note_stall_for_queries(&mut self, began: Time, ended: Time, late: Duration) {
+        if late >= LATE_MIN {
+            self.messaging.queries.socket_wait.note_stall(began, ended);
+        }
+    }
+
+    pub(super) fn on_reply_part(&mut self, now: Time, from: SenderId, part: ReplyPart) {
         let number = part.number;
         if let Some(result) = self.messaging.queries.asked.add_part(now, from, part) {
-            self.report_answer(number, from, result);
+            self.report_answer(number, from.id, result);
         }
     }
 
@@ -91,22 +123,27 @@ impl Node {
     pub(super) fn on_query(&mut self, now: Time, from: &Peer, query: ArrivedQuery, out: &mut Outbox) {
         let ArrivedQuery { number, timeout, topic, data } = query;
         let (id, timeout) = (QuestionId { asker: SenderId::of(from), number }, timeout.min(QUERY_TIMEOUT_MAX));
-        let is_allowed = from.id == self.config.id || self.topic_rights(self.certificate_of(from.id)).allows(&topic);
+        let is_own = from.id == self.config.id;
+        let waited = if is_own { Duration::ZERO } else { self.messaging.queries.socket_wait.longest(now) };
+        let is_allowed = is_own || self.topic_rights(self.certificate_of(from.id)).allows(&topic);
         match self.messaging.queries.questions.reply(id).map(|reply| reply.is_some()) {
             Some(true) => self.send_reply_part(now, id, 0, out),
             Some(false) => self.send_about_query(now, from.id, MessagingSection::Working(number), out),
+            // If the asker still waits, its next attempt says how long.
+            None if waited >= timeout / 2 => {}
+            None if !self.messaging.queries.questions.begin(now, id, timeout, is_allowed) => {
+                self.counters.queries_limited += 1;
+                self.send_to_asker(now, id, ReplyPart { number, index: 0, count: 1, reply: HandlerReply::Busy }, out);
+            }
             None if !is_allowed => {
                 self.note_forbidden_topic(from.id, "a query", &topic);
-                self.send_refusal_of(now, id, HandlerReply::Forbidden, out);
-            }
-            None if self.messaging.queries.questions.begin(id, now + timeout) => {
-                self.counters.queries_received += 1;
-                let asker = self.describe_sender(id.asker, None);
-                self.messaging.events.push(MessagingEvent::Question(AskedQuery { id, asker, topic, data, timeout }));
+                self.reply_to_query(now, id, HandlerReply::Forbidden, out);
             }
             None => {
-                self.counters.queries_limited += 1;
-                self.send_refusal_of(now, id, HandlerReply::Busy, out);
+                self.counters.queries_received += 1;
+                let asker = self.describe_sender(id.asker, None);
+                let timeout = timeout.saturating_sub(waited);
+                self.messaging.events.push(MessagingEvent::Question(AskedQuery { id, asker, topic, data, timeout }));
             }
         }
     }
@@ -120,6 +157,28 @@ impl Node {
 
     pub(super) fn on_part_wanted(&mut self, now: Time, from: &Peer, number: u64, index: u8, out: &mut Outbox) {
         self.send_reply_part(now, QuestionId { asker: SenderId::of(from), number }, index, out);
+    }
+
+    fn start_of(&self, id: NodeId) -> Option<SenderId> {
+        if id == self.config.id {
+            Some(self.own_sender())
+        } else {
+            self.nonce_of(id).map(|nonce| SenderId { id, nonce })
+        }
+    }
+
+    /// A member of wire version 3 reads no addressee. `None` while the version of the member is unknown.
+    fn in_wire_version_of(&self, member: NodeId, section: MessagingSection) -> Option<MessagingSection> {
+        let own = self.config.tuning.wire_newest;
+        match (self.roster.get(member).map_or(own, |entry| entry.wire_newest().min(own)), section) {
+            (..WIRE_WITH_MESSAGING, _) => None,
+            (version, MessagingSection::AddressedQuery { number, timeout_ms, topic, data, .. })
+                if version < WIRE_WITH_ADDRESSED_QUERIES =>
+            {
+                Some(MessagingSection::Query { number, timeout_ms, topic, data })
+            }
+            (_, section) => Some(section),
+        }
     }
 
     fn why_not_asked(&self, member: NodeId) -> Option<AnswerError> {
@@ -142,10 +201,6 @@ impl Node {
         if let Some(part) = reply.and_then(|reply| ReplyPart::of(reply, id.number, index)) {
             self.send_to_asker(now, id, part, out);
         }
-    }
-
-    fn send_refusal_of(&mut self, now: Time, id: QuestionId, reply: HandlerReply, out: &mut Outbox) {
-        self.send_to_asker(now, id, ReplyPart { number: id.number, index: 0, count: 1, reply }, out);
     }
 
     /// A later start of the asker numbers its queries anew, and must not get the replies for an earlier one.

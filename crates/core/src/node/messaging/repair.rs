@@ -1,6 +1,7 @@
 //! Fetches the messages that the tree has missed. A member tells another one what it has, and gets what it lacks. That
 //! one request repairs a gap, the loss of a last message, a pause and a partition.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +25,9 @@ const REQUEST_DATAGRAMS_MAX: usize = 4;
 const SERVED_DATAGRAMS_MAX: usize = 16;
 /// The most senders that a member asks at once for their own messages.
 const SENDERS_ASKED_MAX: usize = 4;
+/// A sender is asked if others have not filled a gap within this time. If all members asked at once, a lost datagram
+/// near the root of the tree would bring it hundreds of requests.
+const SENDER_ASKED_AFTER: Duration = Duration::from_millis(60);
 /// A member does not serve a message that it got less than this long ago, unless it fills a gap. The tree is probably
 /// bringing it.
 const ON_ITS_WAY_FOR: Duration = Duration::from_millis(20);
@@ -51,9 +55,7 @@ impl Node {
                 }
             }
         }
-        if self.messaging.repairs.timer.needs_senders() {
-            self.ask_senders_with_gaps(now, out);
-        }
+        self.ask_senders_with_gaps(now, out);
         if self.messaging.logs.is_empty() {
             self.messaging.repairs.timer.stop();
         }
@@ -142,7 +144,10 @@ impl Node {
 
     fn ask_senders_with_gaps(&mut self, now: Time, out: &mut Outbox) {
         let with_gaps = self.messaging.logs.with_gaps().iter().copied();
-        let senders: Vec<_> = with_gaps.filter(|one| self.standing_of(*one) == SenderStanding::Reachable).collect();
+        let waits_since = |sender| self.messaging.logs.get(sender).and_then(MessageLog::waits_since);
+        let overdue = with_gaps.filter(|one| waits_since(*one).is_some_and(|since| now >= since + SENDER_ASKED_AFTER));
+        let can_answer = |one: &SenderId| self.roster.is_reachable(one.id) && self.nonce_of(one.id) == Some(one.nonce);
+        let senders: Vec<_> = overdue.filter(can_answer).collect();
         let first = if senders.len() > SENDERS_ASKED_MAX { self.rng.random_range(0..senders.len()) } else { 0 };
         for sender in senders[first..].iter().chain(&senders[..first]).take(SENDERS_ASKED_MAX) {
             self.ask_sender(now, *sender, out);
@@ -152,7 +157,15 @@ impl Node {
     fn parcels_for(&self, now: Time, wanted: &MessagesWanted) -> Vec<Parcel> {
         let logs = self.messaging.logs.range(wanted.first..=wanted.last);
         let (mut parcels, mut room) = (Vec::<Parcel>::new(), 0);
-        for held in logs.flat_map(|(sender, log)| self.lacking(now, sender, log, wanted)) {
+        let mut lacking: VecDeque<_> = logs
+            .map(|(sender, log)| self.lacking(now, sender, log, wanted).peekable())
+            .filter_map(|mut messages| messages.peek().is_some().then_some(messages))
+            .collect();
+        // The senders take turns, so that none fills the reply. There may be more than fit, so the first one changes.
+        lacking.rotate_left(wanted.uptime_ms as usize % lacking.len().max(1));
+        while let Some(mut messages) = lacking.pop_front() {
+            let Some(held) = messages.next() else { continue };
+            lacking.push_back(messages);
             if held.sent.wire_bytes() > room {
                 if parcels.len() == SERVED_DATAGRAMS_MAX {
                     break;

@@ -1,16 +1,14 @@
-//! Decides whose messages are taken, and tells subscribers of the senders that are lost.
+//! Decides whose messages are taken.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::membership::roster::RosterEntry;
-use crate::membership::{MemberState, NodeId};
+use crate::membership::NodeId;
 use crate::messaging::MissedReason;
-use crate::messaging::absences::SenderStanding;
 use crate::messaging::log::{HeldMessage, MessageLog};
 use crate::node::Node;
 use crate::time::Time;
-use crate::wire::{LogPosition, Record, RecordBody, SenderId, WIRE_OLDEST, WIRE_WITH_MESSAGING, has_published_mark};
+use crate::wire::{LogPosition, SenderId};
 
 /// Limit on the senders that a member remembers without being able to take their messages.
 const STRANGERS_MAX: usize = 4_096;
@@ -65,57 +63,6 @@ impl Node {
         true
     }
 
-    /// Notes that the present start of a member is about to be replaced or removed.
-    pub(in crate::node) fn note_sender_ends(&mut self, now: Time, id: NodeId) {
-        if let Some(entry) = self.roster.get(id).filter(|entry| may_publish(entry)) {
-            let name = || entry.reported_record().map(|record| record.name.clone());
-            self.messaging.absences.note(now, SenderId::of(&entry.peer), name);
-        }
-    }
-
-    /// Notes the leave message of the start with this nonce.
-    pub(in crate::node) fn note_sender_leaves(&mut self, now: Time, record: &Record, nonce: u64) {
-        let sender = SenderId { id: record.owner.id, nonce };
-        if matches!(&record.body, RecordBody::Live(content) if has_published_mark(content)) {
-            self.messaging.absences.note(now, sender, || None);
-            self.messaging.repairs.timer.note_news(now);
-        } else {
-            self.messaging.absences.excuse(now, sender);
-        }
-    }
-
-    pub(super) fn standing_of(&self, sender: SenderId) -> SenderStanding {
-        match self.roster.get(sender.id).filter(|entry| entry.peer.nonce == sender.nonce) {
-            _ if sender == self.own_sender() => SenderStanding::Reachable,
-            None => SenderStanding::Unlisted,
-            Some(entry) if entry.state == MemberState::Down && !entry.has_ended() => SenderStanding::Down,
-            Some(entry) if !entry.state.is_present() => SenderStanding::Ended,
-            Some(entry) if entry.state != MemberState::Unreachable => SenderStanding::Reachable,
-            Some(entry) if entry.has_ended() => SenderStanding::Ended,
-            Some(_) => SenderStanding::Unreachable,
-        }
-    }
-
-    /// Gives the notices for lost senders that are due.
-    pub(super) fn review_senders(&mut self, now: Time) {
-        let absent = self.roster.unreachable().chain(self.roster.absent().map(|(_, entry)| entry));
-        for id in absent.map(|entry| entry.peer.id).collect::<Vec<_>>() {
-            self.note_sender_ends(now, id);
-        }
-        self.review_strangers(now);
-        let mut absences = std::mem::take(&mut self.messaging.absences);
-        let review = absences.review(now, self.messaging.retention.kept_for, |sender| self.standing_of(sender));
-        self.messaging.absences = absences;
-        for (sender, name) in review.lost {
-            if !self.messaging.logs.get(sender).is_some_and(MessageLog::is_closed) {
-                self.report_missed(sender, name, MissedReason::SenderLost);
-            }
-        }
-        if review.has_any_returned && !self.messaging.logs.is_empty() {
-            self.messaging.repairs.timer.note_news(now);
-        }
-    }
-
     fn can_follow(&self, sender: SenderId) -> bool {
         self.messaging.logs.has_room() && (!self.checks_messages() || self.signer_of(sender).is_some())
     }
@@ -132,14 +79,14 @@ impl Node {
             return;
         }
         if self.messaging.logs.has_room() {
-            self.messaging.absences.renew(now, sender);
+            self.messaging.absences.renew(now, sender, held.age(now));
         } else {
-            self.report_missed(sender, None, MissedReason::Expired);
+            self.report_missed(sender, MissedReason::Expired);
         }
     }
 
     /// Forgets the strangers that are known now, so that their messages are fetched.
-    fn review_strangers(&mut self, now: Time) {
+    pub(super) fn review_strangers(&mut self, now: Time) {
         let mut strangers = std::mem::take(&mut self.messaging.strangers);
         let before = strangers.0.len();
         strangers.0.retain(|sender, _| !self.can_follow(*sender));
@@ -149,9 +96,4 @@ impl Node {
         strangers.0.retain(|_, (_, at)| now.since(*at) < self.messaging.retention.remembered_for());
         self.messaging.strangers = strangers;
     }
-}
-
-/// Whether a member is not known to run a release without messages.
-fn may_publish(entry: &RosterEntry) -> bool {
-    !(WIRE_OLDEST..WIRE_WITH_MESSAGING).contains(&entry.wire_newest())
 }

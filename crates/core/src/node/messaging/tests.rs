@@ -130,20 +130,74 @@ fn a_leave_waits_for_the_messages_and_only_a_crash_gives_a_notice() {
     assert!(nodes.node(2).has_left());
     nodes.run(10 * SECOND);
     assert_eq!(received(&nodes, 1), ["a"]);
+    publish(&mut nodes, 3, "b");
     nodes.stop(3);
     nodes.run(60 * SECOND);
-    assert_eq!(received(&nodes, 1), ["a", MissedReason::SenderLost.as_str()]);
+    assert_eq!(received(&nodes, 1), ["a", "b", MissedReason::SenderLost.as_str()]);
+}
+
+#[test]
+fn the_crash_of_a_member_that_never_published_gives_a_notice_only_in_wire_version_3() {
+    for (wire, notices) in [(crate::wire::WIRE_NEWEST, 0), (crate::wire::WIRE_WITH_MESSAGING, 1)] {
+        let mut nodes = TestNodes::joined(3);
+        let mut config = config(4, 1, &[1]);
+        config.tuning.wire_newest = wire;
+        nodes.start(config);
+        nodes.run(SECOND);
+        nodes.stop(4);
+        nodes.run(60 * SECOND);
+        assert_eq!(received(&nodes, 1).len(), notices);
+    }
+}
+
+fn has_lasting_notice(nodes: &TestNodes, n: u16) -> bool {
+    let lasting = nodes.messaging_events_of(n).filter_map(|event| match event {
+        MessagingEvent::LastingNotices(notices) => Some(!notices.is_empty()),
+        _ => None,
+    });
+    lasting.last().unwrap_or(false)
+}
+
+#[test]
+fn the_notice_for_a_silent_publisher_holds_until_it_returns_or_its_messages_have_expired() {
+    let mut nodes = TestNodes::joined(3);
+    publish(&mut nodes, 3, "a");
+    for (seconds, holds) in [(2, false), (6, true), (100, true), (140, false)] {
+        nodes.pause_during(3, |nodes| {
+            nodes.run(seconds * SECOND);
+            assert_eq!(has_lasting_notice(nodes, 1), holds, "after {seconds} s");
+        });
+        nodes.run(60 * SECOND);
+        assert!(!has_lasting_notice(&nodes, 1));
+    }
+    assert_eq!(received(&nodes, 1), ["a", "sender_lost", "sender_lost", "sender_lost"]);
+}
+
+#[test]
+fn a_backlog_of_one_sender_does_not_hold_up_another() {
+    for (busy, other) in [(1, 2), (2, 1)] {
+        let mut nodes = TestNodes::joined(3);
+        nodes.pause_during(3, |nodes| {
+            (0..500).for_each(|_| publish(nodes, busy, &"x".repeat(1_000)));
+            publish(nodes, other, "other");
+            nodes.run(SECOND);
+        });
+        nodes.run(10 * SECOND);
+        let all = received(&nodes, 3);
+        assert!(all.len() == 501 && all[..2].iter().any(|one| one == "other"));
+    }
 }
 
 #[test]
 fn a_sender_that_was_out_of_reach_gives_a_second_notice_when_it_restarts() {
     let mut nodes = TestNodes::joined(3);
+    publish(&mut nodes, 3, "a");
     nodes.pause_during(3, |nodes| nodes.run(MessageRetention::USUAL.kept_for + 20 * SECOND));
     nodes.stop(3);
-    assert_eq!(received(&nodes, 1), ["sender_lost"]);
+    assert_eq!(received(&nodes, 1), ["a", "sender_lost"]);
     nodes.start(config(3, 2, &[1]));
     nodes.run(10 * SECOND);
-    assert_eq!(received(&nodes, 1), ["sender_lost"; 2], "it may have published since the first one");
+    assert_eq!(received(&nodes, 1)[1..], ["sender_lost"; 2], "it may have published since the first one");
 }
 
 #[test]
