@@ -30,10 +30,10 @@ impl Default for ReconnectArgs {
 impl ReconnectArgs {
     /// Waits until the agent is back and has joined its cluster, if `lost` says that it has gone.
     pub(super) async fn wait_until_ready(self, api: &AgentClient, lost: CliFailure) -> Result<(), CliFailure> {
-        let ask = async |path| api.send_checked(Method::GET, path, None, Duration::ZERO).await.map(drop);
+        let ready = async || api.send_checked(Method::GET, "/readyz", None, Duration::ZERO).await.map(drop);
         // While an agent stops, its view is empty, and a request can fail in any way.
-        let lost = if means_gone(&lost) { lost } else { ask("/livez").await.err().unwrap_or(lost) };
-        self.retry(api, lost, async || ask("/readyz").await).await
+        let lost = if means_gone(&lost) { lost } else { ready().await.err().unwrap_or(lost) };
+        self.retry(api, lost, ready).await
     }
 
     /// Any failure of an attempt may pass: an agent can also refuse a handler until it notices the end of the last.
