@@ -98,6 +98,8 @@ pub(super) struct EffectRunner {
     events: EventPublisher,
     /// What the node has reported about values, messages and queries since the last publication.
     unrouted: Vec<MessagingEvent>,
+    /// The time of the input that has caused the first of them. A stall since then counts against a query.
+    unrouted_since: Time,
     keys: KeyExchange,
     identity: Option<IdentityKeeper>,
     seal: Seal,
@@ -131,6 +133,7 @@ impl EffectRunner {
             socket,
             events: EventPublisher::new(view, Arc::clone(&shared)),
             unrouted: Vec::new(),
+            unrouted_since: Time::ZERO,
             keys: KeyExchange::new(rotation, Arc::clone(&streams), Arc::clone(&shared), answers.clone()),
             streams,
             shared,
@@ -208,6 +211,9 @@ impl EffectRunner {
         let now = self.shared.clock.now();
         if let Some(recorder) = &mut self.recorder {
             recorder.before(now, &input);
+        }
+        if self.unrouted.is_empty() {
+            self.unrouted_since = now;
         }
         let mut reports = Vec::new();
         let result = self.pass_to_node(now, input, &mut reports);
@@ -568,8 +574,8 @@ impl EffectRunner {
         self.publish_reports();
         // A reply to a query of this member itself is a further event.
         while !self.unrouted.is_empty() {
-            let (now, events) = (self.shared.clock.now(), std::mem::take(&mut self.unrouted));
-            for reply in self.shared.router.route(now, events, self.node.values()) {
+            let events = std::mem::take(&mut self.unrouted);
+            for reply in self.shared.router.route(self.unrouted_since, events, self.node.values()) {
                 let _ = self.handle_unpublished(reply.into());
                 self.publish_reports();
             }
