@@ -63,7 +63,7 @@ impl Registry {
     }
 }
 
-/// `*` is allowed in a topic, but whoever waits for one probably expects a wildcard.
+/// `*` is allowed in a topic, but a subscriber or a handler probably means it as a wildcard.
 fn check_exact_topic(topic: &str) -> Result<(), MessagingError> {
     check_name("topic", topic).map_err(MessagingError::Name)?;
     if topic.contains('*') {

@@ -66,7 +66,7 @@ impl ArrivedSignal {
 /// Receives the signals for the program.
 pub(super) struct ProgramSignals {
     caught: Vec<(Signal, unix::Signal)>,
-    /// Tells who has sent SIGINT or SIGQUIT, which tokio does not.
+    /// Names the sender of SIGINT or SIGQUIT, which tokio does not.
     #[cfg(target_os = "linux")]
     senders: SignalsInfo<WithRawSiginfo>,
     stop_signal: Option<Signal>,
