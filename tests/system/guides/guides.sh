@@ -26,6 +26,8 @@ not_run=(
     "embedding: Look at the cluster 1 = .ci/full embedding runs it"
     "python: Install 1 = an optimised build takes minutes; .ci/bindings builds a wheel without that, and installs it"
     "python: Serve and call 3 = bindings/python/tests/test_processes.py lets these examples call each other"
+    "python: The command \`uvicorn\` 1 = .ci/full rollouts deploys uvicorn under tidings run, with two workers"
+    "node: Several workers 2 = .ci/full rollouts starts and reloads a server with pm2"
     "node: Install 1 = an optimised build takes minutes; .ci/bindings builds the package without that"
     "node: Install 2 = it needs the archive of the block before"
     "node: Serve and call 3 = bindings/node/tests/processes.test.mjs lets these examples call each other"
@@ -212,6 +214,12 @@ $(typed messaging 'Over HTTP')
 until_true '[ \$(grep -c user:17 said) -ge 3 ]'
 grep 'load .*0.7' said
 [ \$(grep -c 'load average' said) = 2 ]
+cd \$(mktemp -d)
+printf '%s\n' '#!/bin/sh' 'echo reloaded' >reload
+printf '%s\n' '#!/bin/sh' 'exec python3 -m http.server 8080' >web
+chmod +x reload web
+$(block messaging 'Queries') &
+until_true 'tidings query web/reload --service web | grep reloaded'
 kill \$(jobs -p)
 wait"
 

@@ -143,10 +143,11 @@ export async function actions(browser) {
   const here = agent(30, [...service('same', 8300), ...service('..', 8309)]);
   const owner = agent(31, [...joining(30), ...service('same', 8301), ...service(ODD_ID, 8302)]);
   const witness = agent(32, joining(30));
-  // `tidings run` embeds a member without an HTTP server. It checks the ports of its services, so these must be open.
-  const ofEmbedded = { drained: { id: 'e1', port: FIRST + 30 }, deregistered: { id: 'e2', port: FIRST + 32 } };
+  // `tidings run` embeds a member without an HTTP server. Its program must open the ports of its services.
+  const ofEmbedded = { drained: { id: 'e1', port: FIRST + 90 }, deregistered: { id: 'e2', port: FIRST + 91 } };
   const services = Object.values(ofEmbedded).flatMap(({ id, port }) => service(id, port));
-  const untilThisTestEnds = ['tail', `--pid=${process.pid}`, '-f', '/dev/null'];
+  const listen = Object.values(ofEmbedded).map(({ port }) => `http.createServer().listen(${port}, '127.0.0.1');`);
+  const untilThisTestEnds = ['node', '-e', `${listen.join('')} setInterval(() => process.kill(${process.pid}, 0), 500)`];
   member('run', 33, ['--name', 'embedded', ...joining(30), ...services, '--', ...untilThisTestEnds]);
   await Promise.all([knows(here, 6), knows(witness, 6)]);
   const page = await open(browser, here.url, { hash: '#instances' });
