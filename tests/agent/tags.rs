@@ -43,8 +43,8 @@ pub(crate) fn begin_get(http: &str, path: &str) -> BufReader<TcpStream> {
 /// Reads lines until one contains `part`, and returns that line.
 pub(crate) fn line_with(response: &mut BufReader<TcpStream>, part: &str) -> String {
     // Keep-alive comments would keep the read timeout from ever ending the wait.
-    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
-    let in_time = response.lines().take_while(|_| std::time::Instant::now() < deadline);
+    let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(60);
+    let in_time = response.lines().take_while(|_| tokio::time::Instant::now() < deadline);
     in_time.map(|line| line.expect("in time")).find(|line| line.contains(part)).expect(part)
 }
 
