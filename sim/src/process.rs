@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tidings_core::effect::{Input, InputError, Outbox};
 use tidings_core::membership::Peer;
-use tidings_core::node::{Node, QueueLengths, ViewDigest};
+use tidings_core::node::{Node, NodeOutput, QueueLengths, ViewDigest};
 use tidings_core::records::interner::Interner;
 use tidings_core::records::{Key, Owner, Version};
 use tidings_core::time::Time;
@@ -36,6 +36,20 @@ impl Process {
         match self {
             Self::Tidings(node) => node.handle_sharing(now, input, out, pool),
             Self::Foca(node) => node.handle(now, input, out),
+        }
+    }
+
+    /// Like [`handle`](Self::handle), with all outputs of the node.
+    pub(crate) fn step(
+        &mut self,
+        now: Time,
+        input: Input<'_>,
+        output: &mut NodeOutput,
+        pool: &mut Interner,
+    ) -> Result<(), InputError> {
+        match self {
+            Self::Tidings(node) => node.sharing(pool, |node| node.step(now, input, output)),
+            Self::Foca(node) => node.handle(now, input, &mut output.outbox),
         }
     }
 

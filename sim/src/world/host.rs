@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tidings_core::effect::{Datagram, Event, Fatal, GoneReason};
 use tidings_core::membership::{Epoch, NodeId};
+use tidings_core::node::NodeOutput;
 use tidings_core::records::{Key, Owner};
-use tidings_core::sources::ImportChanges;
 use tidings_core::time::Time;
 use tidings_core::view::{Service, View};
 
@@ -179,10 +179,11 @@ impl SimulatedHost {
         events.iter().for_each(|event| self.apply_to_event_view(event));
         let unix_ms = self.view.as_ref().map(|_| self.unix_ms(now))?;
         let view = self.view.as_mut()?;
-        let imports = match &mut self.node {
-            Some(Process::Tidings(node)) => node.take_import_changes(self.clock.local(now), || unix_ms),
-            _ => ImportChanges::default(),
-        };
+        let mut output = NodeOutput::default();
+        if let Some(Process::Tidings(node)) = &mut self.node {
+            node.compare_imports(self.clock.local(now), || unix_ms, &mut output);
+        }
+        let imports = output.imports;
         if events.is_empty() && imports.is_empty() && !view.has_due_returns(now) {
             return None;
         }

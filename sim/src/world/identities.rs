@@ -101,7 +101,7 @@ impl World {
         // The invariants take each stored instance to be shown, which a policy ends as a lie does.
         self.invariants.log_forged_gossip(self.net.now);
         self.handle_network_input(host, IdentityInput::ApplyRules(rules).into());
-        let result = self.node_mut(host).and_then(Node::take_rules_result);
+        let result = self.output.identity.rules.take();
         result.transpose().map(drop).map_err(|error| error.to_string())
     }
 
@@ -117,7 +117,7 @@ impl World {
         let node = self.node_mut(host).expect("it runs");
         let attestation = certificate.attest(&Liar::message_to_attest(node));
         self.handle_network_input(host, IdentityInput::Renew(attestation, certificate.authorities()).into());
-        self.node_mut(host).and_then(Node::take_renewal_result).transpose().map_err(|error| error.to_string())?;
+        self.output.identity.renewal.take().transpose().map_err(|error| error.to_string())?;
         self.give_certificate(host, certificate);
         Ok(())
     }

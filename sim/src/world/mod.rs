@@ -56,9 +56,9 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
-use tidings_core::effect::{DeliveryResult, Event, Fatal, Input, InputError, Outbox};
+use tidings_core::effect::{DeliveryResult, Event, Fatal, Input, InputError};
 use tidings_core::membership::NodeId;
-use tidings_core::node::Node;
+use tidings_core::node::{Node, NodeOutput};
 use tidings_core::records::interner::Interner;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
@@ -133,7 +133,7 @@ pub struct World {
     report_log: ReportLog,
     /// `None` unless a run counts calls.
     tier_changes: Option<Vec<TierChange>>,
-    out: Outbox,
+    output: NodeOutput,
     /// The events of each input that the programs have yet to get. `None` unless programs are attached.
     for_programs: Option<VecDeque<(HostIndex, Vec<Event>)>>,
     /// Interner: data that several nodes hold is stored once.
@@ -168,7 +168,7 @@ impl World {
             trace: Trace::new(),
             report_log: ReportLog::new(),
             tier_changes: None,
-            out: Outbox::default(),
+            output: NodeOutput::default(),
             for_programs: None,
             interner: Interner::sharing(),
             config,
@@ -565,10 +565,10 @@ impl World {
     fn handle_input(&mut self, index: HostIndex, input: Input<'_>) -> Result<(), InputError> {
         self.trace.input(self.net.now, index, &input);
         assert!(self.hosts[index].node.is_some(), "host {index} does not run: it cannot handle {input:?}");
-        self.let_node_act(index, |node, now, out, SharedByNodes { identities, interner }| {
-            let input = identities.lie_before(index, node, input, out);
-            let result = node.handle(now, input, out, interner);
-            identities.lie_after(index, node, out);
+        self.let_node_act(index, |node, now, output, SharedByNodes { identities, interner }| {
+            let input = identities.lie_before(index, node, input, &mut output.outbox);
+            let result = node.step(now, input, output, interner);
+            identities.lie_after(index, node, &mut output.outbox);
             result
         })
     }
@@ -577,17 +577,20 @@ impl World {
     fn let_node_act(
         &mut self,
         index: HostIndex,
-        act: impl FnOnce(&mut Process, Time, &mut Outbox, SharedByNodes<'_>) -> Result<(), InputError>,
+        act: impl FnOnce(&mut Process, Time, &mut NodeOutput, SharedByNodes<'_>) -> Result<(), InputError>,
     ) -> Result<(), InputError> {
-        let mut out = std::mem::take(&mut self.out);
-        out.clear();
+        self.output.outbox.clear();
+        self.output.identity.notices.clear();
         let host = &mut self.hosts[index];
         let now = host.clock.local(self.net.now);
         self.net.fates.skewed_inputs += u64::from(!host.clock.is_accurate());
         let node = host.node.as_mut().expect("the caller has checked that it runs");
         let canaries = (!self.report_log.canaries().is_empty()).then(|| node.canaries_received());
         let shared = SharedByNodes { identities: &mut self.identities, interner: &mut self.interner };
-        let result = act(node, now, &mut out, shared);
+        let result = act(node, now, &mut self.output, shared);
+        self.output.unpack_reports();
+        let mut out = std::mem::take(&mut self.output.outbox);
+        let messaging = std::mem::take(&mut self.output.messaging);
         if let Some((before, (count, sum))) = canaries.map(|before| (before, node.canaries_received()))
             && count > before.0
         {
@@ -641,11 +644,11 @@ impl World {
         if let Some(waiting) = &mut self.for_programs {
             waiting.push_back((index, out.events.clone()));
         }
-        let replies = self.follow_messaging(index, &out.events);
+        let replies = self.follow_messaging(index, &out.events, messaging);
         for event in out.events.drain(..) {
             self.handle_node_event(index, event);
         }
-        self.out = out;
+        self.output.outbox = out;
         for reply in replies {
             if self.hosts[index].node.is_some() {
                 self.handle_network_input(index, reply.into());

@@ -10,10 +10,10 @@ pub enum IdentityInput {
     /// The wall clock shows this many seconds since 1970. Give this now and then, because that clock may be set.
     WallClock(u64),
     /// The member has a new certificate, or new authorities. The result is in
-    /// [`Node::take_renewal_result`](crate::node::Node::take_renewal_result).
+    /// [`IdentityOutput::renewal`](crate::node::IdentityOutput::renewal).
     Renew(Attestation, Authorities),
     /// An operator has signed these rules. The result is in
-    /// [`Node::take_rules_result`](crate::node::Node::take_rules_result).
+    /// [`IdentityOutput::rules`](crate::node::IdentityOutput::rules).
     ApplyRules(SignedRules),
     /// Ask the members that are not known to have this member's rules. The question announces the rules too.
     SurveyRules,

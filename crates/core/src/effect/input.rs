@@ -104,7 +104,7 @@ pub enum Input<'a> {
     /// Something has happened to the identity or the rules. A node without an identity ignores it.
     Identity(Box<IdentityInput>),
     /// The program sets a value, publishes a message, asks or replies. What follows is in
-    /// [`Node::take_messaging_events`](crate::node::Node::take_messaging_events).
+    /// [`NodeOutput::messaging`](crate::node::NodeOutput::messaging).
     Messaging(Box<MessagingInput>),
 }
 

@@ -13,7 +13,7 @@ use crate::effect::{GoneReason, Report};
 use crate::identity::IdentityRight;
 use crate::membership::{MemberState, NodeId};
 use crate::records::{Key, Owner, PackedInstance, SourceKind, SourceLink, SourceState, Statement};
-use crate::sources::{ImportChanges, ImporterStatus, SOURCES_MAX, SourceStatus};
+use crate::sources::{ImporterStatus, SOURCES_MAX, SourceStatus};
 use crate::time::Time;
 use crate::wire::{BodyRef, decode_statement};
 
@@ -114,18 +114,18 @@ impl Imports {
 }
 
 impl Node {
-    /// What has changed since the last call in the imports that this member shows. Call it after each input; it costs
-    /// nothing in a cluster without sources. `unix_ms` is the same moment as `now`, by the wall clock.
-    pub fn take_import_changes(&mut self, now: Time, unix_ms: impl FnOnce() -> u64) -> ImportChanges {
-        let mut changes =
-            ImportChanges { lacks_records: self.joining.take_lack_of_records(), ..ImportChanges::default() };
+    /// Adds what has changed since the last call in the imports that this member shows. This is a step of its own, so
+    /// that a batch of inputs needs only one comparison. `unix_ms` is the same moment as `now`, by the wall clock.
+    pub fn compare_imports(&mut self, now: Time, unix_ms: impl FnOnce() -> u64, output: &mut super::NodeOutput) {
+        let changes = &mut output.imports;
+        changes.lacks_records = self.joining.take_lack_of_records().or(changes.lacks_records);
         if std::mem::take(&mut self.imports.has_new_datacenters) {
             changes.datacenters = Some(self.stated_datacenters());
         }
         let revision = self.roster.revision();
         let is_current = self.imports.compared.is_some_and(|(at, seen)| seen == revision && now < at + COMPARE_EVERY);
         if self.imports.sources.is_empty() || (is_current && !self.imports.has_new_records) {
-            return changes;
+            return;
         }
         (self.imports.compared, self.imports.has_new_records) = (Some((now, revision)), false);
         let (mut sources, mut statuses, unix_ms) = (std::mem::take(&mut self.imports.sources), Vec::new(), unix_ms());
@@ -154,7 +154,6 @@ impl Node {
             self.imports.reported.clone_from(&statuses);
             changes.sources = Some(statuses);
         }
-        changes
     }
 
     fn stated_datacenters(&mut self) -> Vec<Arc<str>> {

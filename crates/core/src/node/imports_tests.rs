@@ -65,7 +65,9 @@ impl Cluster {
             let events: Vec<_> = self.nodes.events_of(READER).skip(self.applied).cloned().collect();
             self.applied += events.len();
             events.iter().for_each(|event| self.view.apply(event));
-            let changes = self.nodes.node_mut(READER).take_import_changes(now, || 9);
+            let mut output = super::NodeOutput::default();
+            self.nodes.node_mut(READER).compare_imports(now, || 9, &mut output);
+            let changes = output.imports;
             self.changes += changes.local.len() + changes.abroad.len();
             self.view.set_time(now);
             self.view.apply_imports(&changes);

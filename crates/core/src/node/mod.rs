@@ -48,6 +48,7 @@ mod member_lists;
 mod members;
 mod messaging;
 mod open_requests;
+mod output;
 mod overdue;
 mod own_peer;
 mod own_records;
@@ -85,7 +86,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::counters::Counters;
 use crate::detector::{Detector, DetectorMechanism};
-use crate::effect::{Event, Fatal, Input, InputError, Outbox, Report, Warning};
+use crate::effect::{Event, Fatal, Input, InputError, Outbox, Warning};
 use crate::membership::history::History;
 use crate::membership::join::Contacts;
 use crate::membership::roster::{self, MEMBER_TOMBSTONE_KEPT, Roster, RosterEntry};
@@ -100,6 +101,7 @@ use crate::swim::Swim;
 use crate::time::Time;
 use crate::wire::WIRE_OLDEST;
 
+pub use self::output::{IdentityOutput, NodeOutput};
 use address_signs::AddressSigns;
 use backlog::Backlogs;
 pub use canary::CANARIES_MAX;
@@ -293,29 +295,20 @@ impl Node {
     /// # Errors
     /// See [`InputError`], which says what changed. The outbox is complete even if there is an error.
     pub fn handle(&mut self, now: Time, input: Input<'_>, out: &mut Outbox) -> Result<(), InputError> {
-        let mut reports = Vec::new();
-        let result = self.handle_packed(now, input, out, &mut reports);
-        out.events.extend(reports.into_iter().map(Report::into_event));
-        result
+        NodeOutput::only_outbox(out, |output| self.step(now, input, output))
     }
 
-    /// Does the same as [`handle`](Self::handle), but adds the events to `reports`, and decodes no instance for them.
+    /// Does the same as [`handle`](Self::handle), but returns all outputs of the node, and decodes no instance.
     ///
     /// # Errors
     /// See [`handle`](Self::handle).
-    pub fn handle_packed(
-        &mut self,
-        now: Time,
-        input: Input<'_>,
-        out: &mut Outbox,
-        reports: &mut Vec<Report>,
-    ) -> Result<(), InputError> {
+    pub fn step(&mut self, now: Time, input: Input<'_>, output: &mut NodeOutput) -> Result<(), InputError> {
         if let Input::SetTags(tags) = &input
             && !self.clock.has_begun()
         {
             self.own_records.begin_with_tags(tags.clone());
         }
-        self.as_one_input(now, out, reports, |node, now, out| match input {
+        self.as_one_input(now, output, |node, now, out| match input {
             Input::Wake => {
                 node.handle_timers(now, out);
                 Ok(())
@@ -374,14 +367,13 @@ impl Node {
     fn as_one_input(
         &mut self,
         now: Time,
-        out: &mut Outbox,
-        reports: &mut Vec<Report>,
+        output: &mut NodeOutput,
         handle: impl FnOnce(&mut Self, Time, &mut Outbox) -> Result<(), InputError>,
     ) -> Result<(), InputError> {
+        let NodeOutput { outbox: out, reports, .. } = output;
         let first_report = reports.len();
         self.hosts_to_probe.clear();
         self.notices.forget_receipts();
-        self.messaging.begin_input();
         self.measure_stall(now);
         let now = self.clock.advance(now);
         let first_event = out.events.len();
@@ -396,6 +388,7 @@ impl Node {
         self.show_allowed(first_report, reports);
         self.hold_back_departures(now, first_report, reports);
         self.count_sent(out);
+        self.flush_output(output);
         result
     }
 
@@ -411,8 +404,13 @@ impl Node {
         out: &mut Outbox,
         pool: &mut Interner,
     ) -> Result<(), InputError> {
+        self.sharing(pool, |node| node.handle(now, input, out))
+    }
+
+    /// Runs `work`, and stores the records that the node gets meanwhile in `pool`.
+    pub fn sharing<T>(&mut self, pool: &mut Interner, work: impl FnOnce(&mut Self) -> T) -> T {
         self.table.borrow_interner(std::mem::take(pool));
-        let result = self.handle(now, input, out);
+        let result = work(self);
         *pool = self.table.return_interner();
         result
     }

@@ -1,7 +1,7 @@
 //! Gives a simulated member the state that it would have after a join, without the messages of that join.
 
-use super::Node;
-use crate::effect::{InputError, Outbox, Report};
+use super::{Node, NodeOutput};
+use crate::effect::InputError;
 use crate::membership::Peer;
 use crate::records::interner::Interner;
 use crate::time::Time;
@@ -30,15 +30,14 @@ impl Node {
         &mut self,
         now: Time,
         members: &[PreloadedMember],
-        out: &mut Outbox,
+        output: &mut NodeOutput,
         pool: &mut Interner,
     ) -> Result<(), InputError> {
         if self.has_left {
             return Err(InputError::HasLeft);
         }
-        let mut reports = Vec::new();
         self.table.borrow_interner(std::mem::take(pool));
-        let result = self.as_one_input(now, out, &mut reports, |node, now, out| {
+        let result = self.as_one_input(now, output, |node, now, out| {
             let own = node.config.id;
             for PreloadedMember { peer, records } in members.iter().filter(|member| member.peer.id != own) {
                 node.add_reported(now, *peer, true, out);
@@ -47,7 +46,6 @@ impl Node {
             Ok(())
         });
         *pool = self.table.return_interner();
-        out.events.extend(reports.into_iter().map(Report::into_event));
         result
     }
 }

@@ -110,11 +110,12 @@ impl TestNodes {
 
     /// Passes `input` to a node, and delivers all messages that follow from it.
     pub(super) fn handle_input(&mut self, at: SocketAddr, input: Input<'_>) -> Result<(), InputError> {
-        let mut out = Outbox::default();
+        let mut output = NodeOutput::default();
         let node = self.nodes.get_mut(&at).expect("a node");
-        let result = future_version::with_version(self.newer.contains(&at), || node.handle(self.now, input, &mut out));
-        self.messaging_events.extend(node.take_messaging_events().into_iter().map(|event| (at, event)));
-        let mut todo = VecDeque::from([(at, out)]);
+        let result = future_version::with_version(self.newer.contains(&at), || node.step(self.now, input, &mut output));
+        output.unpack_reports();
+        self.messaging_events.extend(output.messaging.into_iter().map(|event| (at, event)));
+        let mut todo = VecDeque::from([(at, output.outbox)]);
         while let Some((from, out)) = todo.pop_front() {
             self.events.extend(out.events.into_iter().map(|event| (from, event)));
             for datagram in out.datagrams {
@@ -144,16 +145,17 @@ impl TestNodes {
     }
 
     fn deliver(&mut self, at: SocketAddr, input: Input<'_>) -> Option<(SocketAddr, Outbox)> {
-        let mut out = Outbox::default();
+        let mut output = NodeOutput::default();
         let is_refused = self.busy.contains(&at) && matches!(input, Input::Request { .. });
         let node = self.nodes.get_mut(&at).filter(|_| !is_refused)?;
         if let Err(error) =
-            future_version::with_version(self.newer.contains(&at), || node.handle(self.now, input, &mut out))
+            future_version::with_version(self.newer.contains(&at), || node.step(self.now, input, &mut output))
         {
             self.errors.push(error);
         }
-        self.messaging_events.extend(node.take_messaging_events().into_iter().map(|event| (at, event)));
-        Some((at, out))
+        output.unpack_reports();
+        self.messaging_events.extend(output.messaging.into_iter().map(|event| (at, event)));
+        Some((at, output.outbox))
     }
 
     /// Stops a process without a leave message.
@@ -652,7 +654,9 @@ fn a_member_that_started_alone_is_alone_until_it_has_all_records() {
         nodes.run(Duration::from_secs(5));
         nodes.events_of(1).for_each(|event| view.apply(event));
         let now = nodes.now();
-        view.apply_imports(&nodes.node_mut(1).take_import_changes(now, || 0));
+        let mut output = NodeOutput::default();
+        nodes.node_mut(1).compare_imports(now, || 0, &mut output);
+        view.apply_imports(&output.imports);
         view.publish();
         assert_eq!((view.reader().is_alone(), view.reader().lacks_records()), (is_busy, is_busy));
     }

@@ -3,7 +3,7 @@
 //!
 //! An [`Importer`] publishes each instance of its source as a record of its own, and says whether it reaches the
 //! source. Every member follows one importer of each source, and changes to another if that one fails: see
-//! [`Node::take_import_changes`](crate::node::Node::take_import_changes). So several importers need no election.
+//! [`Node::compare_imports`](crate::node::Node::compare_imports). So several importers need no election.
 
 mod export;
 mod importer;

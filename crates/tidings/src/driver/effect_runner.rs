@@ -45,8 +45,8 @@ use tidings_core::effect::{
 };
 use tidings_core::identity::{Certified, RuleBook, RulesError, SignedRules};
 use tidings_core::membership::{Member, NodeId, Peer};
-use tidings_core::messaging::{MessagingError, MessagingEvent, MessagingInput, OutgoingQuery, QueryAnswer};
-use tidings_core::node::{Agreement, Node};
+use tidings_core::messaging::{MessagingError, MessagingInput, OutgoingQuery, QueryAnswer};
+use tidings_core::node::{Agreement, Node, NodeOutput};
 use tidings_core::rate_limit::WarningLimiter;
 use tidings_core::records::MemberTags;
 use tidings_core::time::Time;
@@ -91,14 +91,12 @@ pub(super) struct EffectRunnerParts {
 pub(super) struct EffectRunner {
     node: Node,
     recorder: Option<Recorder>,
-    outbox: Outbox,
+    output: NodeOutput,
     socket: Arc<Socket>,
     streams: Arc<Streams>,
     shared: Arc<SharedDriverState>,
     events: EventPublisher,
-    /// What the node has reported about values, messages and queries since the last publication.
-    unrouted: Vec<MessagingEvent>,
-    /// The time of the input that has caused the first of them. A stall since then counts against a query.
+    /// The time of the input that caused the oldest messaging event in `output`.
     unrouted_since: Time,
     keys: KeyExchange,
     identity: Option<IdentityKeeper>,
@@ -129,10 +127,9 @@ impl EffectRunner {
             old_members: OldMembers::new(Arc::clone(node.cluster())),
             node,
             recorder,
-            outbox: Outbox::default(),
+            output: NodeOutput::default(),
             socket,
             events: EventPublisher::new(view, Arc::clone(&shared)),
-            unrouted: Vec::new(),
             unrouted_since: Time::ZERO,
             keys: KeyExchange::new(rotation, Arc::clone(&streams), Arc::clone(&shared), answers.clone()),
             streams,
@@ -212,44 +209,42 @@ impl EffectRunner {
         if let Some(recorder) = &mut self.recorder {
             recorder.before(now, &input);
         }
-        if self.unrouted.is_empty() {
+        if self.output.messaging.is_empty() {
             self.unrouted_since = now;
         }
-        let mut reports = Vec::new();
-        let result = self.pass_to_node(now, input, &mut reports);
-        self.unrouted.append(&mut self.node.take_messaging_events());
+        let result = self.pass_to_node(now, input);
+        let reports = std::mem::take(&mut self.output.reports);
         if let Some(recorder) = &mut self.recorder {
-            self.outbox.events.extend(reports.iter().cloned().map(Report::into_event));
-            recorder.after(&result, &self.outbox);
+            self.output.outbox.events.extend(reports.iter().cloned().map(Report::into_event));
+            recorder.after(&result, &self.output.outbox);
         }
         // The outbox is taken out of `self`, because running its effects changes other parts of `self`. It is put back
         // so that its memory is used again.
-        let mut outbox = std::mem::take(&mut self.outbox);
+        let mut outbox = std::mem::take(&mut self.output.outbox);
         if let Some(quote) = quote {
             outbox.datagrams.iter_mut().for_each(|datagram| quote.add_to_refusal(&mut datagram.bytes));
         }
         self.run_effects(&mut outbox, reports);
         outbox.clear();
-        self.outbox = outbox;
+        self.output.outbox = outbox;
         if let Err(error) = &result {
             self.log_refused(now, error);
         }
         result
     }
 
-    fn pass_to_node(&mut self, now: Time, input: Input<'_>, reports: &mut Vec<Report>) -> Result<(), InputError> {
+    fn pass_to_node(&mut self, now: Time, input: Input<'_>) -> Result<(), InputError> {
         let Some(identity) = &mut self.identity else {
-            return self.node.handle_packed(now, input, &mut self.outbox, reports);
+            return self.node.step(now, input, &mut self.output);
         };
         if identity.take_turn(now) {
             // The node never refuses this input.
-            let _ = self.node.handle_packed(now, IdentityInput::WallClock(unix_s()).into(), &mut self.outbox, reports);
-            self.unrouted.append(&mut self.node.take_messaging_events());
+            let _ = self.node.step(now, IdentityInput::WallClock(unix_s()).into(), &mut self.output);
             identity.copy(&self.node, &self.shared.reader);
         }
         let instance = if let Input::Register(instance) = &input { Some(Arc::clone(instance)) } else { None };
-        let result = self.node.handle_packed(now, input, &mut self.outbox, reports);
-        identity.follow(&mut self.node, reports, &self.shared.stories.audit_log);
+        let result = self.node.step(now, input, &mut self.output);
+        identity.follow(&self.node, &mut self.output, &self.shared.stories.audit_log);
         if let (Err(InputError::NotAccepted(_)), Some(instance)) = (&result, instance) {
             // The node's error does not name the rule that is missing.
             self.node.check_own_instance(&instance).map_err(|why| not_accepted(&why))?;
@@ -260,7 +255,7 @@ impl EffectRunner {
     pub(super) fn renew_identity(&mut self, Renewal { files, attestation }: Renewal) -> Result<(), IdentityError> {
         self.identity.as_ref().ok_or(IdentityError::Missing)?.check_renewal(&files)?;
         let _ = self.handle_input(IdentityInput::Renew(attestation, files.authorities().clone()).into());
-        self.node.take_renewal_result().transpose().map_err(|error| files.invalid(error))?;
+        self.output.identity.renewal.take().transpose().map_err(|error| files.invalid(error))?;
         if let Some(identity) = &self.identity {
             identity.note_renewal(&self.node, files);
         }
@@ -269,7 +264,7 @@ impl EffectRunner {
 
     pub(super) fn apply_rules(&mut self, rules: SignedRules) -> Result<bool, RulesError> {
         let _ = self.handle_input(IdentityInput::ApplyRules(rules).into());
-        self.node.take_rules_result().unwrap_or(Ok(false))
+        self.output.identity.rules.take().unwrap_or(Ok(false))
     }
 
     pub(super) fn survey_rules(&mut self) -> BTreeMap<NodeId, bool> {
@@ -281,7 +276,7 @@ impl EffectRunner {
 
     #[cfg(feature = "test-cluster")]
     pub(super) fn tamper(&mut self, tampering: super::tampering::Tampering) {
-        tampering.0(&mut self.node, &mut self.outbox);
+        tampering.0(&mut self.node, &mut self.output.outbox);
         let _ = self.handle_input(Input::Wake);
     }
 
@@ -573,8 +568,8 @@ impl EffectRunner {
     pub(super) fn publish_events(&mut self) {
         self.publish_reports();
         // A reply to a query of this member itself is a further event.
-        while !self.unrouted.is_empty() {
-            let events = std::mem::take(&mut self.unrouted);
+        while !self.output.messaging.is_empty() {
+            let events = std::mem::take(&mut self.output.messaging);
             for reply in self.shared.router.route(self.unrouted_since, events, self.node.values()) {
                 let _ = self.handle_unpublished(reply.into());
                 self.publish_reports();
@@ -587,7 +582,8 @@ impl EffectRunner {
         locked.writes.follow(&mut self.node, self.events.unpublished());
         self.writes_wake = locked.plan_wake();
         drop(locked);
-        let imports = self.node.take_import_changes(self.shared.clock.now(), unix_ms);
+        self.node.compare_imports(self.shared.clock.now(), unix_ms, &mut self.output);
+        let imports = std::mem::take(&mut self.output.imports);
         for id in self.events.publish(imports, self.keys.expects_refusals()) {
             self.seal.forget(id);
         }

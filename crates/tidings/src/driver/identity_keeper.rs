@@ -16,7 +16,7 @@ use crate::store::saved_view::SavedView;
 use crate::trust::expiry::CertificateEnd;
 use tidings_core::effect::{Event, Report};
 use tidings_core::identity::{IdentityName, IdentityNotice, RuleBook, SignedRules, StartKeys};
-use tidings_core::node::{Config, IdentityConfig, Node};
+use tidings_core::node::{Config, IdentityConfig, Node, NodeOutput};
 use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
 
@@ -97,13 +97,13 @@ impl IdentityKeeper {
     }
 
     /// Call this after each input, before its reports are published: a member in the view then has its identity.
-    pub(super) fn follow(&mut self, node: &mut Node, reports: &[Report], audit_log: &AuditLog) {
-        for report in reports {
+    pub(super) fn follow(&mut self, node: &Node, output: &mut NodeOutput, audit_log: &AuditLog) {
+        for report in &output.reports {
             if let Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) = report {
                 self.identity.copy_certificate(node, member.peer.id);
             }
         }
-        for notice in node.take_identity_notices() {
+        for notice in output.identity.notices.drain(..) {
             match notice {
                 IdentityNotice::Refused(_, text) | IdentityNotice::Warning(text) => {
                     tracing::warn!(target: NODE_LOG, "{text}");

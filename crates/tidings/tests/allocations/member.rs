@@ -89,15 +89,15 @@ impl CountedMember {
     }
 
     fn handle(&mut self, now: Time, input: Input<'_>) -> Outbox {
-        let (mut out, mut reports) = (Outbox::default(), Vec::new());
+        let mut output = tidings_core::node::NodeOutput::default();
         let counted = allocation_counter::measure(|| {
             // During the join, a member refuses the gossip of those that it does not know yet.
-            let _ = self.node.handle_packed(now, input, &mut out, &mut reports);
-            reports.iter().for_each(|report| self.view.apply_report(report));
+            let _ = self.node.step(now, input, &mut output);
+            output.reports.iter().for_each(|report| self.view.apply_report(report));
             self.view.publish();
         });
         self.allocations += counted.count_total;
-        out
+        output.outbox
     }
 }
 

@@ -201,7 +201,12 @@ impl World {
     }
 
     /// Gives the program on `host` what its node has reported. Returns the program's replies to queries.
-    pub(super) fn follow_messaging(&mut self, host: HostIndex, events: &[Event]) -> Vec<MessagingInput> {
+    pub(super) fn follow_messaging(
+        &mut self,
+        host: HostIndex,
+        events: &[Event],
+        messaging: Vec<MessagingEvent>,
+    ) -> Vec<MessagingInput> {
         let (Some(programs), Some(Process::Tidings(node))) = (&mut self.messaging, &mut self.hosts[host].node) else {
             return Vec::new();
         };
@@ -209,7 +214,7 @@ impl World {
         programs.deliveries.note_members(now, node, events);
         programs.of_wire_3.extend((node.wire_range().1 == WIRE_WITH_MESSAGING).then_some(host));
         let MessagingPrograms { deliveries, notices, queries, figures, load, .. } = &mut **programs;
-        let checked = node.take_messaging_events().into_iter().try_for_each(|event| match event {
+        let checked = messaging.into_iter().try_for_each(|event| match event {
             MessagingEvent::Value(_) => Ok(()),
             MessagingEvent::Message(message) => deliveries.note_message(now, &me, &message, figures),
             MessagingEvent::Missed(missed, _) => {

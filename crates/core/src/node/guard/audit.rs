@@ -50,6 +50,10 @@ impl Audit {
         Self { figures: IdentityFigures::default(), notices: Vec::new(), told_at, next_at: now, found_clean }
     }
 
+    pub(super) fn flush_notices(&mut self, into: &mut Vec<IdentityNotice>) {
+        into.append(&mut self.notices);
+    }
+
     pub(super) fn tell(&mut self, notice: IdentityNotice) {
         self.notices.push(notice);
     }
@@ -65,11 +69,6 @@ impl Audit {
 }
 
 impl Node {
-    /// What the operator should know since the last call.
-    pub fn take_identity_notices(&mut self) -> Vec<IdentityNotice> {
-        self.guard.as_mut().map(|guard| std::mem::take(&mut guard.audit.notices)).unwrap_or_default()
-    }
-
     /// `None` if this member has no identity.
     pub fn identity_figures(&self) -> Option<&IdentityFigures> {
         self.guard.as_ref().map(|guard| &guard.audit.figures)

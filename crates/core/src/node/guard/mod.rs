@@ -116,6 +116,16 @@ pub(super) struct Guard {
 }
 
 impl Guard {
+    pub(super) fn flush_output(&mut self, into: &mut super::IdentityOutput) {
+        self.audit.flush_notices(&mut into.notices);
+        if self.renewal_result.is_some() {
+            into.renewal = self.renewal_result.take();
+        }
+        if self.rules_result.is_some() {
+            into.rules = self.rules_result.take();
+        }
+    }
+
     fn is_strict(&self) -> bool {
         self.mode == IdentityMode::Refuse
     }
@@ -180,16 +190,6 @@ impl Node {
             audit: audit::Audit::new(now),
         };
         Ok(Self { guard: Some(Box::new(guard)), ..Self::new(config, now) })
-    }
-
-    /// The result of the last [`IdentityInput::Renew`]. After an error, nothing has changed.
-    pub fn take_renewal_result(&mut self) -> Option<Result<(), RenewalError>> {
-        self.guard.as_mut()?.renewal_result.take()
-    }
-
-    /// The result of the last [`IdentityInput::ApplyRules`]: whether the rules were news.
-    pub fn take_rules_result(&mut self) -> Option<Result<bool, RulesError>> {
-        self.guard.as_mut()?.rules_result.take()
     }
 
     pub(super) fn on_identity_input(&mut self, now: Time, input: IdentityInput) {

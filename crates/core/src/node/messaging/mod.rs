@@ -69,8 +69,8 @@ impl Messaging {
         }
     }
 
-    pub(super) fn begin_input(&mut self) {
-        self.events.clear();
+    pub(super) fn flush_events(&mut self, into: &mut Vec<MessagingEvent>) {
+        into.append(&mut self.events);
     }
 
     /// When there is work next. The time may be in the past.
@@ -88,11 +88,6 @@ impl Messaging {
 }
 
 impl Node {
-    /// The events about values, messages and queries that the last input has caused. The next input drops them.
-    pub fn take_messaging_events(&mut self) -> Vec<MessagingEvent> {
-        std::mem::take(&mut self.messaging.events)
-    }
-
     /// Checks whether the node takes an input now.
     ///
     /// # Errors
