@@ -8,10 +8,7 @@ use tidings_core::ledger::metadata::{ETCD_LEASE, EUREKA, GUARDED, HOLDER_ONLY, O
 pub(crate) use tidings_core::ledger::metadata::{NACOS, ZOOKEEPER};
 use tidings_core::own::OperatorChanges;
 use tidings_core::records::{Instance, limits};
-pub(crate) use tidings_writes::rule_keys::{RULE_KEYS, ZOOKEEPER_PATH};
-
-/// The key with the parts of a registration through Consul's API that the record cannot hold.
-pub(crate) const CONSUL_ORIGINAL: &str = "tidings-consul";
+pub(crate) use tidings_writes::rule_keys::{CONSUL_ORIGINAL, ZOOKEEPER_PATH};
 
 /// The key with the data of a ZooKeeper node.
 pub(crate) const ZOOKEEPER_DATA: &str = "tidings-zookeeper-data";

@@ -288,7 +288,10 @@ mod tests {
             match Tokens::parse(&format!("{READER} register {rest}")).map(|tokens| tokens.access(Some(READER))) {
                 Ok(TokenAccess { scope, requester }) => {
                     assert_eq!(scope, Some(TokenScope::Read), "{rest}");
-                    assert_eq!(["web", "web-2", "webs"].map(|name| requester.allows(name)), [true, true, false]);
+                    assert_eq!(
+                        ["web", "web-2", "webs"].map(|name| requester.limit().unwrap().allows(name)),
+                        [true, true, false]
+                    );
                     accepted += 1;
                 }
                 Err(error) => assert!(![READER, WRITER].iter().any(|secret| error.to_string().contains(secret))),

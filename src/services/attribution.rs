@@ -2,7 +2,6 @@
 
 use super::LocalServiceError;
 use super::SERVICES_LOG;
-use super::access::check_access;
 use super::requester::Requester;
 use super::running::LocalServicesInner;
 use tidings::driver::operator::{AskingClient, NotedChange};
@@ -20,7 +19,6 @@ impl LocalServicesInner {
         make: impl FnOnce(&mut AgentWrites) -> Result<(WriteTicket, T), LocalServiceError>,
     ) -> Result<T, LocalServiceError> {
         let (pending, (noted, value)) = self.begin(|writes| {
-            check_access(writes, id)?;
             let noted = match id {
                 Some(id) => writes.registered(id).map(|(own, _)| NotedChange::of(own.stated(), what)),
                 None => Some(NotedChange {

@@ -13,7 +13,6 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::access::MAPPING_GROUP;
 use super::requester::{require_service, run_for};
 use super::{ExistingInstance, LocalServiceError, LocalServices, Origin, SERVICES_LOG, ServiceDefinition};
 use crate::catalog::changes::{ChangeCursor, ChangedServices, Changes, Subscription, Topic};
@@ -24,6 +23,7 @@ use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Instance;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
+use tidings_writes::MAPPING_GROUP;
 
 /// Maximum number of pairs of an interface and an application.
 const MAPPING_PAIRS_MAX: usize = 262_144;

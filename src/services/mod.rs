@@ -66,7 +66,7 @@ use tidings_core::own::{FieldChange, InstanceChange};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_writes::{AgentWrites, BatchError, RemovalReach};
 
-use self::access::{check_access, check_access_to_check, check_id_of_check, check_ids_of_checks};
+use self::access::{check_id_of_check, check_ids_of_checks};
 pub use self::files::SERVICES_BYTES_MAX;
 #[doc(hidden)]
 pub use self::files::can_decode;
@@ -148,11 +148,10 @@ impl LocalServices {
         definition: ServiceDefinition,
         existing: ExistingInstance,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
+        let rights = &self.shared.rights();
         let (service, origin) = (Arc::clone(&definition.instance.service), definition.origin);
-        let begun = check_ids_of_checks(&definition.checks).and_then(|()| {
-            self.shared
-                .admitting(|admission| self.shared.begin(|writes| writes.register(definition, existing, admission)))
-        });
+        let begun = check_ids_of_checks(&definition.checks)
+            .and_then(|()| self.shared.begin(|writes| writes.register(definition, existing, rights)));
         self.note_registration(&service, origin, begun.is_ok());
         let (pending, id) = begun?;
         self.shared.answer(pending).await?;
@@ -165,15 +164,13 @@ impl LocalServices {
         definitions: Vec<ServiceDefinition>,
         existing: ExistingInstance,
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
+        let rights = &self.shared.rights();
         let stated: Vec<_> = definitions.iter().map(|one| (Arc::clone(&one.instance.service), one.origin)).collect();
         let checked = definitions.iter().enumerate().try_for_each(|(index, definition)| {
             check_ids_of_checks(&definition.checks).map_err(|error| BatchError { index: Some(index), error })
         });
-        let begun = checked.and_then(|()| {
-            self.shared.admitting(|admission| {
-                self.shared.begin(|writes| writes.register_all(definitions, existing, admission))
-            })
-        });
+        let begun =
+            checked.and_then(|()| self.shared.begin(|writes| writes.register_all(definitions, existing, rights)));
         stated.iter().for_each(|(service, origin)| self.note_registration(service, *origin, begun.is_ok()));
         let (pending, ids) = begun?;
         self.shared.answer(pending).await?;
@@ -185,7 +182,7 @@ impl LocalServices {
     /// # Errors
     /// [`LocalServiceError::UnknownInstance`], and [`LocalServiceError::NotSaved`].
     pub async fn deregister(&self, id: &Key) -> Result<Arc<LocalInstance>, LocalServiceError> {
-        self.deregister_if(id, |_| true).await
+        self.deregister_if(id, &self.shared.rights(), |_| true).await
     }
 
     /// Withdraws an instance if it was registered by `origin`. An instance that the other origin registered under this
@@ -195,7 +192,7 @@ impl LocalServices {
     /// As for [`deregister`](Self::deregister); also [`LocalServiceError::UnknownInstance`] if the other origin
     /// registered it.
     pub async fn deregister_from(&self, id: &Key, origin: Origin) -> Result<Arc<LocalInstance>, LocalServiceError> {
-        self.deregister_if(id, |registered_by| registered_by == origin).await
+        self.deregister_if(id, &self.shared.rights(), |registered_by| registered_by == origin).await
     }
 
     /// Withdraws an instance without losing a call. The agent publishes that the instance is draining, waits until all
@@ -206,7 +203,7 @@ impl LocalServices {
     /// As for [`deregister`](Self::deregister). After [`LocalServiceError::Refused`] and
     /// [`LocalServiceError::MemberStopped`] the draining could not be published, and the instance stays as it was.
     pub async fn drain(&self, id: &Key, timeout: Duration) -> Result<DrainedInstance, LocalServiceError> {
-        self.drain_up_to(id, timeout, RemovalReach::UntilNow).await
+        self.drain_up_to(id, timeout, RemovalReach::UntilNow, self.shared.rights()).await
     }
 
     /// Changes anything of an instance but its id. The closure sees the instance as it was registered: its
@@ -219,15 +216,15 @@ impl LocalServices {
         id: &Key,
         change: impl FnOnce(&mut Instance) + Send + 'static,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
+        let rights = &self.shared.rights();
         let (pending, ()) = {
             let turn = self.shared.take_turn();
-            let read = self.shared.with(|writes| check_access(writes, Some(id)).and_then(|()| writes.stated(id)))?;
+            let read =
+                self.shared.with(|writes| writes.check_access(Some(id), rights).and_then(|()| writes.stated(id)))?;
             let mut instance = read.clone();
             change(&mut instance);
-            self.shared.admitting_changes(|admission| {
-                self.shared
-                    .begin_in_turn(&turn, |writes| writes.update(&read, instance, admission).map(|ticket| (ticket, ())))
-            })?
+            self.shared
+                .begin_in_turn(&turn, |writes| writes.update(&read, instance, rights).map(|ticket| (ticket, ())))?
         };
         self.shared.answer(pending).await?;
         self.require_instance(id)
@@ -252,7 +249,7 @@ impl LocalServices {
     /// # Errors
     /// As for [`update`](Self::update).
     pub async fn set_weight(&self, id: &Key, weight: u32) -> Result<(), LocalServiceError> {
-        self.set(id, FieldChange::Weight(weight)).await
+        self.set(id, FieldChange::Weight(weight), &self.shared.rights()).await
     }
 
     /// Puts an instance into maintenance, or ends its maintenance with `None`.
@@ -262,7 +259,7 @@ impl LocalServices {
     /// [`LocalServiceError::Refused`] if the reason makes the record too large: nothing changed. After
     /// [`LocalServiceError::NotSaved`] the change is made, but not saved.
     pub async fn set_maintenance(&self, id: &Key, maintenance: Option<Maintenance>) -> Result<(), LocalServiceError> {
-        self.set(id, FieldChange::Maintenance(maintenance.map(Into::into))).await
+        self.set(id, FieldChange::Maintenance(maintenance.map(Into::into)), &self.shared.rights()).await
     }
 
     /// Puts all instances of the member into maintenance, also those registered later. `None` ends this maintenance.
@@ -272,9 +269,10 @@ impl LocalServices {
     /// makes the record of an instance too large: nothing changed. After [`LocalServiceError::NotSaved`] the change is
     /// made, but not saved.
     pub async fn set_member_maintenance(&self, maintenance: Option<Maintenance>) -> Result<(), LocalServiceError> {
+        let rights = &self.shared.rights();
         let maintenance = maintenance.map(Into::into);
         let what = InstanceChange::from(FieldChange::Maintenance(maintenance.clone())).in_words();
-        self.shared.change(None, what, |writes| Ok((writes.set_member_maintenance(maintenance)?, ()))).await
+        self.shared.change(None, what, |writes| Ok((writes.set_member_maintenance(maintenance, rights)?, ()))).await
     }
 
     /// Adds a check to an instance, or to the member if `instance` is `None`. A check of the member affects all its
@@ -289,8 +287,9 @@ impl LocalServices {
         check: Check,
         origin: Origin,
     ) -> Result<Arc<LocalCheck>, LocalServiceError> {
+        let rights = &self.shared.rights();
         let (pending, id) = self.shared.begin(|writes| {
-            check_access(writes, instance)?;
+            writes.check_access(instance, rights)?;
             check_id_of_check(if check.id.is_empty() { &check.name } else { &check.id })?;
             writes.add_check(instance, check, origin)
         })?;
@@ -303,7 +302,10 @@ impl LocalServices {
     /// # Errors
     /// [`LocalServiceError::UnknownCheck`], and [`LocalServiceError::NotSaved`].
     pub async fn remove_check(&self, id: &str) -> Result<(), LocalServiceError> {
-        self.shared.write(|writes| check_access_to_check(writes, id).and_then(|()| writes.remove_check(id))).await
+        let rights = &self.shared.rights();
+        self.shared
+            .write(|writes| writes.check_access_to_check(id, rights).and_then(|()| writes.remove_check(id)))
+            .await
     }
 
     /// Reports the result of a check that this agent does not run itself, such as a TTL check.
@@ -312,8 +314,9 @@ impl LocalServices {
     /// [`LocalServiceError::UnknownCheck`]: register the check again. [`LocalServiceError::NotReportable`]: this agent
     /// runs the check itself.
     pub async fn report(&self, check: &str, outcome: CheckOutcome) -> Result<(), LocalServiceError> {
+        let rights = &self.shared.rights();
         self.shared
-            .write(|writes| check_access_to_check(writes, check).and_then(|()| writes.report(check, outcome)))
+            .write(|writes| writes.check_access_to_check(check, rights).and_then(|()| writes.report(check, outcome)))
             .await
     }
 

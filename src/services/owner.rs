@@ -16,7 +16,7 @@ use tidings_core::membership::NodeId;
 use tidings_core::own::FieldChange;
 pub(crate) use tidings_core::own::InstanceChange;
 use tidings_core::records::{Instance, Key};
-use tidings_writes::{AgentWrites, RemovalReach};
+use tidings_writes::{AgentWrites, RemovalReach, WriteRights};
 
 /// The client that asks for a change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -103,21 +103,33 @@ impl LocalServices {
 
     /// Changes single fields of what an instance states.
     pub(crate) async fn edit(&self, id: Key, edit: InstanceEdit) -> Result<Arc<LocalInstance>, LocalServiceError> {
+        self.edit_with(id, edit, &self.shared.rights()).await
+    }
+
+    async fn edit_with(
+        &self,
+        id: Key,
+        edit: InstanceEdit,
+        rights: &WriteRights,
+    ) -> Result<Arc<LocalInstance>, LocalServiceError> {
         let what = InstanceChange::Edit(edit.clone()).in_words();
-        let make = |writes: &mut AgentWrites| {
-            self.shared.admitting_changes(|admission| writes.edit(&id, edit, admission).map(|ticket| (ticket, ())))
-        };
+        let make = |writes: &mut AgentWrites| writes.edit(&id, edit, rights).map(|ticket| (ticket, ()));
         self.shared.change(Some(&id), what, make).await?;
         self.require_instance(&id)
     }
 
-    pub(super) async fn set(&self, id: &Key, change: FieldChange) -> Result<(), LocalServiceError> {
-        let (what, asker) = (InstanceChange::from(change.clone()).in_words(), self.shared.own_asker());
+    pub(super) async fn set(
+        &self,
+        id: &Key,
+        change: FieldChange,
+        rights: &WriteRights,
+    ) -> Result<(), LocalServiceError> {
+        let what = InstanceChange::from(change.clone()).in_words();
         let make = |writes: &mut AgentWrites| {
             if writes.shared_copy(id).is_some() {
                 self.shared.check_right_to_change()?;
             }
-            self.shared.admitting_changes(|admission| Ok((writes.set(id, change, asker.has_token, admission)?, ())))
+            Ok((writes.set(id, change, rights)?, ()))
         };
         self.shared.change(Some(id), what, make).await
     }
@@ -126,13 +138,13 @@ impl LocalServices {
     pub(super) async fn deregister_if(
         &self,
         id: &Key,
+        rights: &WriteRights,
         is_meant: impl FnOnce(Origin) -> bool,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
-        let asker = self.shared.own_asker();
         let make = |writes: &mut AgentWrites| {
             let local = LocalInstance::read(writes, id).filter(|local| is_meant(local.origin));
             let local = local.ok_or_else(|| LocalServiceError::unknown(id))?;
-            Ok((writes.deregister(id, asker.has_token)?, local))
+            Ok((writes.deregister(id, rights)?, local))
         };
         self.shared.change(Some(id), InstanceChange::Deregister.in_words(), make).await
     }
@@ -143,19 +155,17 @@ impl LocalServices {
         id: &Key,
         timeout: Duration,
         reach: RemovalReach,
+        rights: WriteRights,
     ) -> Result<DrainedInstance, LocalServiceError> {
         let (shared, id) = (Arc::clone(&self.shared), id.clone());
         let drain = async move {
             let (seam, what) = (shared.registry.seam(), InstanceChange::Drain(timeout).in_words());
             let began = seam.clock().now();
-            let begin = |writes: &mut AgentWrites| {
-                shared.admitting_changes(|admission| writes.begin_drain(&id, reach, admission))
-            };
+            let begin = |writes: &mut AgentWrites| writes.begin_drain(&id, reach, &rights);
             let drain = shared.change(Some(&id), what, begin).await?;
             let mut drained =
                 seam.wait_until_confirmed(&id, timeout).await.map_err(LocalServiceError::MemberStopped)?;
-            let asker = shared.own_asker();
-            shared.write(|writes| writes.end_drain(drain, asker.has_token)).await?;
+            shared.write(|writes| writes.end_drain(drain, &rights)).await?;
             drained.took = seam.clock().now().since(began);
             Ok(drained)
         };
@@ -169,23 +179,25 @@ impl LocalServices {
     }
 
     async fn change_here(&self, id: &Key, change: InstanceChange) -> Result<ChangedInstance, LocalServiceError> {
+        let rights = &self.shared.rights();
         let record = || self.require_instance(id).map(|local| Instance::clone(&local.instance));
         match change {
-            InstanceChange::Field(change) => self.set(id, change).await?,
-            InstanceChange::Edit(edit) => drop(self.edit(id.clone(), edit).await?),
+            InstanceChange::Field(change) => self.set(id, change, rights).await?,
+            InstanceChange::Edit(edit) => drop(self.edit_with(id.clone(), edit, rights).await?),
             InstanceChange::WithdrawCopy(which) => {
                 let record = Some(record()?).filter(|record| which.applies_to(record));
                 let record = record.ok_or_else(|| LocalServiceError::unknown(id))?;
-                self.shared.write(|writes| writes.withdraw_copy(&record, which)).await?;
+                self.shared.write(|writes| writes.withdraw_copy(&record, which, rights)).await?;
                 return Ok(ChangedInstance::withdrawn(record, None));
             }
             InstanceChange::Drain(timeout) => {
                 let record = record()?;
-                let drained = self.drain_up_to(id, timeout, RemovalReach::ThisCopy).await?;
+                let drained = self.drain_up_to(id, timeout, RemovalReach::ThisCopy, rights.clone()).await?;
                 return Ok(ChangedInstance::withdrawn(record, Some(drained)));
             }
             InstanceChange::Deregister => {
-                return Ok(ChangedInstance::withdrawn(Instance::clone(&self.deregister(id).await?.instance), None));
+                let local = self.deregister_if(id, rights, |_| true).await?;
+                return Ok(ChangedInstance::withdrawn(Instance::clone(&local.instance), None));
             }
         }
         record().map(ChangedInstance::published)

@@ -1,13 +1,13 @@
 //! The client for which a task works: the name of its token, and the services that the token may write.
 //!
-//! An API runs each write inside [`Requester::run`], and [`access`](super::access) then checks whatever the write
-//! touches. Outside of that, the agent works for itself.
+//! An API runs each request inside [`Requester::run`]. [`access`](super::access) turns the client into the rights that
+//! a write takes to the state machine. Outside of a request, the agent works for itself.
 
 use std::sync::Arc;
 
 use super::LocalServiceError;
-use tidings_core::identity::matches_pattern;
 use tidings_core::messaging::covers_topic;
+use tidings_writes::{TokenLimit, WriteRights};
 
 tokio::task_local! {
     static REQUESTER: Option<Requester>;
@@ -34,39 +34,35 @@ impl Requester {
         REQUESTER.try_with(Clone::clone).ok().flatten()
     }
 
-    /// The client of this task, if its token is for single services.
-    pub(crate) fn limited() -> Option<Self> {
-        Self::current().filter(Self::is_limited)
+    /// The services of this task's client, if its token is for single services.
+    pub(crate) fn limited() -> Option<TokenLimit> {
+        Self::current()?.limit()
     }
 
     pub(crate) const fn is_limited(&self) -> bool {
         self.services.is_some()
     }
 
-    pub(crate) fn allows(&self, service: &str) -> bool {
-        self.services.as_ref().is_none_or(|all| all.iter().any(|pattern| matches_pattern(pattern, service)))
+    /// `None` unless its token is for single services.
+    pub(crate) fn limit(&self) -> Option<TokenLimit> {
+        let services = self.services.clone()?;
+        Some(TokenLimit { token_name: self.token_name.clone().unwrap_or_default(), services })
     }
+}
 
-    /// The error for an action that the token does not allow.
-    pub(crate) fn refusal(&self, action: &str) -> LocalServiceError {
-        let name = self.token_name.as_deref().unwrap_or_default();
-        let services = self.services.as_deref().unwrap_or_default().join(",");
-        LocalServiceError::Forbidden {
-            why: format!("the token {name:?} has services={services}, and may not {action}"),
-        }
-    }
+/// The rights that follow from the token of this task's client alone.
+pub(super) fn rights_of_token() -> WriteRights {
+    WriteRights { limit: Requester::limited(), ..WriteRights::OPEN }
 }
 
 /// Checks that the client of this task may write a service.
 pub(crate) fn require_service(service: &str) -> Result<(), LocalServiceError> {
-    let Some(client) = Requester::limited().filter(|client| !client.allows(service)) else { return Ok(()) };
-    let shown: String = service.chars().take(128).collect();
-    Err(client.refusal(&format!("write the service {shown:?}; add it there, or use another token")))
+    rights_of_token().require_service(service)
 }
 
 /// Checks that the client of this task may use a topic, or the key of a value.
 pub(crate) fn require_topic(topic: &str) -> Result<(), LocalServiceError> {
-    let Some(client) = Requester::limited() else { return Ok(()) };
+    let Some(client) = Requester::current().filter(Requester::is_limited) else { return Ok(()) };
     let patterns = client.topics.as_deref().or(client.services.as_deref()).unwrap_or_default();
     let shown: String = topic.chars().take(129).collect();
     if patterns.iter().any(|pattern| covers_topic(pattern, &shown)) {
@@ -79,7 +75,7 @@ pub(crate) fn require_topic(topic: &str) -> Result<(), LocalServiceError> {
 
 /// Checks that the client of this task is not limited to single services.
 pub(crate) fn require_operator(action: &str) -> Result<(), LocalServiceError> {
-    Requester::limited().map_or(Ok(()), |client| Err(client.refusal(&format!("{action}; that needs the scope write"))))
+    rights_of_token().require_operator(action)
 }
 
 /// Does `work` for a client, or with `None` for the agent itself.

@@ -140,7 +140,8 @@ impl LocalServicesInner {
         make: impl FnOnce(&mut AgentWrites) -> Result<(WriteTicket, T), E>,
     ) -> Result<(PendingAnswer, T), E> {
         self.with_running(|running| {
-            let ((ticket, value), (caller, answer)) = (make(&mut running.writes)?, oneshot::channel());
+            let (ticket, value) = make(&mut running.writes)?;
+            let (caller, answer) = oneshot::channel();
             running.callers.insert(ticket, caller);
             Ok((PendingAnswer(answer), value))
         })
@@ -165,9 +166,7 @@ impl LocalServicesInner {
     }
 
     fn with_running<T>(&self, work: impl FnOnce(&mut RunningWrites) -> T) -> T {
-        let requires_token = self.own_asker().has_token;
         let result = self.registry.seam().with_writes(|running: &mut RunningWrites| {
-            running.writes.set_requires_token(requires_token);
             if let Some(reason) = self.registry.reader().stop_reason() {
                 running.writes.note_stop(reason);
             }

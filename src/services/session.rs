@@ -8,9 +8,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::access::require_copies;
 use super::owner::{Asker, ChangeError};
-use super::requester::{Requester, require_service};
+use super::requester::rights_of_token;
 use super::shared::unless_only_unsaved;
 use super::{Lease, LocalServiceError, LocalServices, Origin};
 use crate::checks::CheckOutcome;
@@ -78,10 +77,10 @@ impl LocalServices {
     /// # Errors
     /// As for [`register`](Self::register), but a failure to save is only logged and tried again.
     pub async fn register_leased(&self, instance: Instance, lease: Lease) -> Result<(), LocalServiceError> {
+        let rights = &self.shared.rights();
         let service = Arc::clone(&instance.service);
-        let begun = self.shared.admitting(|admission| {
-            self.shared.begin(|writes| writes.register_leased(instance, lease, admission).map(|ticket| (ticket, ())))
-        });
+        let begun =
+            self.shared.begin(|writes| writes.register_leased(instance, lease, rights).map(|ticket| (ticket, ())));
         self.note_registration(&service, Origin::Client, begun.is_ok());
         // A client that got an error would not renew the instance, although it is registered.
         self.shared.answer(begun?.0).await.or_else(unless_only_unsaved)
@@ -173,14 +172,16 @@ impl Sessions {
 
     /// Checks that the client and the agent may register an instance, in the session that it names if any.
     pub(crate) fn check_registration(&self, instance: &Instance) -> Result<(), LocalServiceError> {
-        require_service(&instance.service)?;
-        self.services.shared.check_policy(instance)?;
+        let rights = self.services.shared.rights();
+        rights.require_service(&instance.service)?;
+        rights.check_policy(instance)?;
         NamedLease::of(instance).and_then(|lease| lease.session).map_or(Ok(()), |session| self.check_access(session.id))
     }
 
     /// A client may use a session only if it may write all its instances.
     fn check_access(&self, id: SessionId) -> Result<(), LocalServiceError> {
-        Requester::limited().map_or(Ok(()), |_| require_copies(&self.copies(id)))
+        let rights = rights_of_token();
+        if rights.limit.is_some() { rights.require_copies(&self.copies(id)) } else { Ok(()) }
     }
 
     /// Starts the time of a session anew, and takes over the instances that it has at other agents, or had at one that
@@ -189,11 +190,10 @@ impl Sessions {
         self.wait_unless_known(id).await;
         self.check_access(id)?;
         let shared = &self.services.shared;
-        let (pending, renewal) = shared.admitting(|admission| {
-            shared.begin(|writes| {
-                let renewed = writes.renew_session(self.key(id), self.status_of, self.deregister_after, admission);
-                renewed.map(|renewed| (renewed.ticket, renewed))
-            })
+        let rights = &shared.rights();
+        let (pending, renewal) = shared.begin(|writes| {
+            let renewed = writes.renew_session(self.key(id), self.status_of, self.deregister_after, rights);
+            renewed.map(|renewed| (renewed.ticket, renewed))
         })?;
         shared.answer(pending).await.or_else(unless_only_unsaved)?;
         Ok(Renewal { terms: SessionTerms { id, ttl: renewal.ttl }, at: renewal.at })
@@ -220,15 +220,16 @@ impl Sessions {
     /// Ends a session at all agents, and removes the instances that are still its own. If a holder forbids that, the
     /// session goes on.
     pub(crate) async fn close(&self, id: SessionId, asker: Asker) -> Result<(), SessionError> {
+        let rights = &self.services.shared.rights_of(asker);
         let copies = self.copies(id);
-        require_copies(&copies)?;
+        rights.require_copies(&copies)?;
         if !copies.is_empty() {
             self.services.shared.check_right_to_change()?;
         }
         holders::ask_to_close(&self.services, &copies, asker).await?;
         let shared = &self.services.shared;
         let (pending, ()) =
-            shared.begin(|writes| writes.close_session(self.key(id), asker.has_token).map(|ticket| (ticket, ())))?;
+            shared.begin(|writes| writes.close_session(self.key(id), rights).map(|ticket| (ticket, ())))?;
         shared.note_statement(&copies, "had its lease revoked");
         Ok(shared.answer(pending).await.or_else(unless_only_unsaved)?)
     }

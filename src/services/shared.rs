@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::access::{check_ids_of_checks, require_copies};
+use super::access::check_ids_of_checks;
 use super::owner::{Asker, ChangeError, InstanceChange};
 use super::requester::{Requester, require_service};
 use super::running::LocalServicesInner;
@@ -56,11 +56,11 @@ impl LocalServices {
         instance: Instance,
         checks: Vec<Check>,
     ) -> Result<(), LocalServiceError> {
+        let rights = &self.shared.rights();
         check_ids_of_checks(&checks)?;
         let service = Arc::clone(&instance.service);
-        let begun = self.shared.admitting(|admission| {
-            self.shared.begin(|writes| writes.register_lasting(instance, checks, admission).map(|ticket| (ticket, ())))
-        });
+        let begun =
+            self.shared.begin(|writes| writes.register_lasting(instance, checks, rights).map(|ticket| (ticket, ())));
         self.note_registration(&service, Origin::Client, begun.is_ok());
         self.shared.answer(begun?.0).await
     }
@@ -124,13 +124,14 @@ impl LocalServices {
         change: FieldChange,
         asker: Asker,
     ) -> Result<Instance, LocalServiceError> {
+        let rights = &self.shared.rights_of(asker);
         require_service(&instance.service)?;
         self.shared.check_right_to_change()?;
         let (id, what) = (SharedId::of(&instance), InstanceChange::from(change.clone()).in_words());
         let current = |writes: &AgentWrites| writes.ledger().current(id.as_ref()?).cloned();
-        let (pending, copy) = self.shared.begin(|writes| {
-            writes.state_change(&instance, change, asker.has_token).map(|ticket| (ticket, current(writes)))
-        })?;
+        let (pending, copy) = self
+            .shared
+            .begin(|writes| writes.state_change(&instance, change, rights).map(|ticket| (ticket, current(writes))))?;
         self.shared.note_statement(copy.as_slice(), &what);
         self.shared.answer(pending).await?;
         Ok(self.shared.with(|writes| current(writes).map(|copy| writes.ledger().as_shown(&copy))).unwrap_or(instance))
@@ -158,14 +159,15 @@ impl LocalServices {
     }
 
     async fn remove_up_to(&self, rank: Rank, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
+        let rights = &self.shared.rights_of(asker);
         self.shared.check_right_to_change()?;
         let mut copies = self.removed_by(&removals);
         copies.retain(|copy| copy.rank <= rank);
-        require_copies(&copies)?;
+        rights.require_copies(&copies)?;
         holders::ask_to_withdraw(self, &copies, asker).await?;
         let are_leased = !copies.is_empty() && copies.iter().all(|copy| copy.lease.is_some());
         let (pending, ()) =
-            self.shared.begin(|writes| writes.remove(&removals, rank, asker.has_token).map(|ticket| (ticket, ())))?;
+            self.shared.begin(|writes| writes.remove(&removals, rank, rights).map(|ticket| (ticket, ())))?;
         self.shared.note_statement(&copies, &InstanceChange::Deregister.in_words());
         let removed = self.shared.answer(pending).await;
         Ok(if are_leased { removed.or_else(unless_only_unsaved) } else { removed }?)

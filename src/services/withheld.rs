@@ -82,12 +82,11 @@ impl LocalServices {
         id: &Key,
         service: &str,
     ) -> Result<PendingAnswer, LocalServiceError> {
+        let rights = &self.shared.rights();
         let begun = match action {
             WithheldAction::Discard => self.shared.begin(|writes| writes.discard_withheld(id).map(|one| (one, ()))),
             WithheldAction::Register => {
-                let begun = self.shared.admitting(|admission| {
-                    self.shared.begin(|writes| writes.register_withheld(id, admission).map(|one| (one, ())))
-                });
+                let begun = self.shared.begin(|writes| writes.register_withheld(id, rights).map(|one| (one, ())));
                 self.note_registration(service, Origin::Client, begun.is_ok());
                 begun
             }

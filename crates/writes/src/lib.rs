@@ -21,11 +21,12 @@ mod instance_table;
 mod lease;
 pub mod ledger;
 mod registered_instance;
+mod rights;
 pub mod rule_keys;
 pub mod saved;
 
 pub use agent::{
-    Admission, AgentSetup, AgentWrites, CHECKS_MAX, InstanceDrain, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX,
+    AgentSetup, AgentWrites, CHECKS_MAX, InstanceDrain, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX, MAPPING_GROUP,
     NumberedCheck, RemovalReach, RenewedSession, SaveBatch, SavedFiles, TAKEN_ON_BELOW, WriteCounts, WriteTicket,
     check_definitions, removal_of,
 };
@@ -36,6 +37,7 @@ pub use error::{BatchError, LocalServiceError};
 pub use external_node::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode};
 pub use lease::{LEASED_META_BYTES_MAX, Lease, lease_check_id};
 pub use registered_instance::RegisteredInstance;
+pub use rights::{TokenLimit, WriteRights};
 
 /// Log target of everything about services registered at an agent.
 pub const SERVICES_LOG: &str = "tidings::services";

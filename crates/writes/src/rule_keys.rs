@@ -9,6 +9,9 @@ use tidings_core::records::Instance;
 /// The key with the path of a ZooKeeper node.
 pub const ZOOKEEPER_PATH: &str = "tidings-zookeeper-path";
 
+/// The key with the parts of a registration through Consul's API that a record cannot hold, as JSON.
+pub const CONSUL_ORIGINAL: &str = "tidings-consul";
+
 /// No client may set these keys.
 pub const RULE_KEYS: [&str; 10] = [
     ETCD_LEASE,

@@ -14,7 +14,7 @@ use tidings_core::view::View;
 use tidings_writes::checks::{CHECK_TEXT_BYTES_MAX, Check, CheckKind, CheckOutcome, Level};
 use tidings_writes::ledger::Removal;
 use tidings_writes::{
-    Admission, AgentSetup, AgentWrites, Lease, LocalServiceError, Origin, WriteTicket, lease_check_id,
+    AgentSetup, AgentWrites, Lease, LocalServiceError, Origin, WriteRights, WriteTicket, lease_check_id,
 };
 
 use super::disk::AgentDisk;
@@ -221,25 +221,26 @@ impl AgentProcess {
 
 /// Makes the write that the agent's APIs make for this request.
 fn write(agent: &mut AgentWrites, request: AgentRequest) -> Result<WriteTicket, AgentAnswer> {
+    let rights = &WriteRights::OPEN;
     let written = match request {
         AgentRequest::Register(instance) => match NamedLease::of(&instance) {
-            None => agent.register_lasting(*instance, Vec::new(), Admission::OPEN),
+            None => agent.register_lasting(*instance, Vec::new(), rights),
             Some(NamedLease { session, ttl }) => {
                 let entered = session.map_or(Ok(()), |session| agent.ledger_mut().enter_session(session, ttl));
                 entered.map_err(|_| AgentAnswer::NotFound)?;
-                agent.register_leased(*instance, Lease { ttl, deregister_after: DEREGISTER_AFTER }, Admission::OPEN)
+                agent.register_leased(*instance, Lease { ttl, deregister_after: DEREGISTER_AFTER }, rights)
             }
         },
         AgentRequest::Renew(_, Some(session)) => {
-            let renewed = agent.renew_session(session, |_| InstanceStatus::Passing, DEREGISTER_AFTER, Admission::OPEN);
+            let renewed = agent.renew_session(session, |_| InstanceStatus::Passing, DEREGISTER_AFTER, rights);
             Ok(renewed.map_err(|_| AgentAnswer::NotFound)?.ticket)
         }
         AgentRequest::Renew(key, None) => agent.report(&lease_check_id(&key), CheckOutcome::passing("renewed")),
-        AgentRequest::Remove(removal) => agent.next_rank().and_then(|rank| agent.remove(&[removal], rank, false)),
-        AgentRequest::Close(session) => agent.close_session(session, false),
+        AgentRequest::Remove(removal) => agent.next_rank().and_then(|rank| agent.remove(&[removal], rank, rights)),
+        AgentRequest::Close(session) => agent.close_session(session, rights),
         AgentRequest::Change(id, change) => {
             let copy = agent.ledger().current(&id).ok_or(AgentAnswer::NotFound)?.instance.unpack();
-            agent.state_change(&copy, change, false)
+            agent.state_change(&copy, change, rights)
         }
     };
     written.map_err(|error| match error {

@@ -103,8 +103,8 @@ impl FromRequest<Arc<NacosApi>> for NacosParameters {
     async fn from_request(request: Request, api: &Arc<NacosApi>) -> Result<Self, ErrorResponse> {
         let is_read = request.method().is_safe();
         let ClientParameters(client, parameters) = ClientParameters::from_request(request, api).await?;
-        if client.is_limited() && !is_read {
-            return Err(client.refusal("write anything but instances").into());
+        if let Some(limit) = client.limit().filter(|_| !is_read) {
+            return Err(limit.refusal("write anything but instances").into());
         }
         Ok(parameters)
     }

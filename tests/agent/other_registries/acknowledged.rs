@@ -4,7 +4,7 @@ use tidings::driver::operator::{OperatorChange, OwnerError, OwnerRefusalKind};
 use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, ServiceDefinition};
 use tidings_core::effect::Report;
 use tidings_core::journal::{JournalText, JournalWrite};
-use tidings_writes::Admission;
+use tidings_writes::WriteRights;
 use tidings_writes::ledger::{CopyDuty, SavedStatement};
 
 use crate::other_registries::*;
@@ -209,7 +209,7 @@ async fn an_entry_that_needs_a_token_needs_it_at_an_agent_without_tokens_too() {
     let b = agent("b", &[&a.registry]).await;
     let entry = web(1).with_id("web/1").with_meta(tidings_core::ledger::metadata::ETCD_LEASE, "0/0");
     let entry = entry.with_meta("tidings-etcd-value", "h:1");
-    let guarded = Admission { is_guarded: true, ..Admission::OPEN };
+    let guarded = &WriteRights { has_token: true, ..WriteRights::OPEN };
     let _answer = a.services.with_writes(|writes| writes.register_lasting(entry, Vec::new(), guarded)).unwrap();
     b.until_web_at(&["a"]).await;
     a.shut_down().await;

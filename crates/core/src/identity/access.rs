@@ -43,6 +43,25 @@ pub(crate) struct Permissions {
     rules: Vec<PolicyRule>,
 }
 
+/// The rules that decide which instances one identity may publish.
+#[derive(Clone, Debug)]
+pub struct InstancePolicy {
+    /// The identity.
+    pub identity: IdentityName,
+    /// The rules of its cluster.
+    pub rules: Arc<AccessRules>,
+}
+
+impl InstancePolicy {
+    /// Checks that the identity may publish an instance.
+    ///
+    /// # Errors
+    /// The error names the rule that is missing.
+    pub fn check(&self, instance: &Arc<Instance>) -> Result<(), Forbidden> {
+        self.rules.check_instance(&self.identity, instance)
+    }
+}
+
 impl AccessRules {
     /// The policy and the revocations.
     pub const fn rules(&self) -> &ClusterRules {

@@ -16,7 +16,7 @@ mod rule_book;
 mod rules;
 
 pub(crate) use access::Permissions;
-pub use access::{AccessRules, Forbidden};
+pub use access::{AccessRules, Forbidden, InstancePolicy};
 pub(crate) use certificate::RootCertificate;
 pub use certificate::{Attestation, Authorities, CHAIN_BYTES_MAX, CLOCK_SKEW_MAX, CertificateError, Certified};
 pub use check::{IdentityCheck, IdentityMode, IdentityNotice, RulesSignature};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::{AgentSeam, Builder, Registry, Status};
 use crate::driver::DriverCommand;
 use crate::identity::{ApplyRulesError, IdentityMode, IdentityState, MemberIdentity};
-use tidings_core::identity::{Certified, Forbidden, IdentityRight, SignedRules};
+use tidings_core::identity::{Certified, Forbidden, IdentityRight, InstancePolicy, SignedRules};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;
 use tidings_core::view::StopReason;
@@ -97,9 +97,17 @@ impl<'a> AgentSeam<'a> {
     /// # Errors
     /// The error names the rule that is missing.
     pub fn check_instance(self, instance: &Arc<Instance>) -> Result<(), Forbidden> {
+        self.instance_policy().map_or(Ok(()), |policy| policy.check(instance))
+    }
+
+    /// The rules of [`check_instance`](Self::check_instance); `None` if it takes all instances.
+    pub fn instance_policy(self) -> Option<InstancePolicy> {
         let has_joined = || self.status() == Status::Ready && !self.reader().is_alone();
         let state = self.identity().filter(|own| own.is_strict() && has_joined()).map(MemberIdentity::state);
-        state.map_or(Ok(()), |state| state.rules.access().check_instance(&state.own.identity, instance))
+        state.map(|state| InstancePolicy {
+            identity: state.own.identity.clone(),
+            rules: Arc::clone(state.rules.access()),
+        })
     }
 
     /// Takes rules that an operator has signed, spreads them, and saves them if there is a data directory. Returns

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use super::answers::Promise;
 use super::sharing::{RemovalReach, removal_of};
-use super::{Admission, AgentWrites, WriteTicket};
+use super::{AgentWrites, WriteTicket};
 use crate::completion::check_size;
 use crate::error::LocalServiceError;
 use crate::external_node::check_reserved_keys_unchanged;
 use crate::lease::check_room;
 use crate::ledger::with_override;
+use crate::rights::WriteRights;
 use crate::rule_keys::keep_rule_keys;
 use tidings_core::ledger::{Rank, SharedId};
 use tidings_core::own::{FieldChange, InstanceEdit, LeaseState, Maintenance, OperatorChanges, OwnInstance};
@@ -26,8 +27,6 @@ pub struct InstanceDrain {
 }
 
 /// # Changes
-///
-/// `has_token` says whether a token was checked for the write.
 impl AgentWrites {
     /// An instance as it was registered, with the operator's weight, but without its checks and its maintenance.
     pub fn stated(&self, id: &Key) -> Result<Instance, LocalServiceError> {
@@ -40,9 +39,9 @@ impl AgentWrites {
         &mut self,
         read: &Instance,
         mut after: Instance,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
-        let next = self.draft(&read.id)?;
+        let next = self.draft_for(&read.id, rights)?;
         if after.weight == read.weight {
             after.weight = next.weight();
         }
@@ -51,7 +50,7 @@ impl AgentWrites {
             after = with_override(&after, &now).unwrap_or(after);
         }
         keep_rule_keys(next.stated(), &self.own.record_of(&next), &mut after)?;
-        self.restate(next, after, admission)
+        self.restate(next, after, rights)
     }
 
     /// Changes single fields. An operator's weight holds, as it does for a new registration, unless the instance states
@@ -60,16 +59,16 @@ impl AgentWrites {
         &mut self,
         id: &Key,
         mut edit: InstanceEdit,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
-        let mut next = self.draft(id)?;
+        let mut next = self.draft_for(id, rights)?;
         if next.changes.weight.is_some() && !next.is_shared() {
             edit.weight.take_if(|weight| *weight == next.stated().weight);
             next.changes.weight.take_if(|_| edit.weight.is_some());
         }
         let mut after = stated_with_weight(&next);
         edit.apply(&mut after);
-        self.restate(next, after, admission)
+        self.restate(next, after, rights)
     }
 
     /// Makes an operator's change of an instance that is registered here.
@@ -77,19 +76,18 @@ impl AgentWrites {
         &mut self,
         id: &Key,
         change: FieldChange,
-        has_token: bool,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
-        let mut next = self.draft(id)?;
+        let mut next = self.draft_for(id, rights)?;
         if next.is_shared() {
-            return self.state_change(next.stated(), change, has_token);
+            return self.state_change(next.stated(), change, rights);
         }
         check_field(&change)?;
         // The maintenance of a draining agent must still be saved for its next start.
         let needs_node = !matches!(change, FieldChange::Maintenance(_));
         next.set(change);
         if needs_node {
-            (admission.admit)(self, next.stated())?;
+            rights.check_policy(next.stated())?;
             self.check_publishable(&next)?;
         } else {
             check_size(&self.own.record_of(&next))?;
@@ -102,7 +100,9 @@ impl AgentWrites {
     pub fn set_member_maintenance(
         &mut self,
         maintenance: Option<Maintenance>,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
+        self.check_access(None, rights)?;
         if let Some(maintenance) = &maintenance {
             check_field(&FieldChange::Maintenance(Some(maintenance.clone())))?;
             self.own.records_in_maintenance(maintenance.clone()).try_for_each(|record| check_size(&record))?;
@@ -113,11 +113,11 @@ impl AgentWrites {
     }
 
     /// Withdraws an instance. The id of a shared one is removed at all agents.
-    pub fn deregister(&mut self, id: &Key, has_token: bool) -> Result<WriteTicket, LocalServiceError> {
-        let own = self.draft(id)?;
+    pub fn deregister(&mut self, id: &Key, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
+        let own = self.draft_for(id, rights)?;
         if own.is_shared() {
             let rank = self.removal_rank(own.stated(), RemovalReach::UntilNow)?;
-            return self.remove(&removal_of(own.stated()), rank, has_token);
+            return self.remove(&removal_of(own.stated()), rank, rights);
         }
         self.remove_instance(id);
         Ok(self.answer_after_save(Promise::default()))
@@ -128,13 +128,13 @@ impl AgentWrites {
         &mut self,
         id: &Key,
         reach: RemovalReach,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<(WriteTicket, InstanceDrain), LocalServiceError> {
-        let mut next = self.draft(id)?;
+        let mut next = self.draft_for(id, rights)?;
         let removal = self.shared_copy(id).map(|copy| self.removal_rank(&copy, reach).map(|rank| (copy, rank)));
         let drain = InstanceDrain { id: id.clone(), serial: next.serial, removal: removal.transpose()? };
         next.changes.is_draining = true;
-        (admission.admit)(self, next.stated())?;
+        rights.check_policy(next.stated())?;
         self.check_publishable(&next)?;
         self.put(next);
         let promise = Promise::of_records(vec![id.clone()]);
@@ -144,14 +144,19 @@ impl AgentWrites {
     }
 
     /// Withdraws the instance that has drained. If its id was registered again meanwhile, the new instance stays.
-    pub fn end_drain(&mut self, drain: InstanceDrain, has_token: bool) -> Result<WriteTicket, LocalServiceError> {
+    pub fn end_drain(&mut self, drain: InstanceDrain, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
         match drain.removal {
-            Some((copy, rank)) => self.remove(&removal_of(&copy), rank, has_token),
+            Some((copy, rank)) => self.remove(&removal_of(&copy), rank, rights),
             None if self.registered(&drain.id).is_some_and(|(own, _)| own.serial == drain.serial) => {
-                self.deregister(&drain.id, has_token)
+                self.deregister(&drain.id, rights)
             }
             None => Ok(self.answer_now(Promise::default())),
         }
+    }
+
+    fn draft_for(&self, id: &Key, rights: &WriteRights) -> Result<OwnInstance, LocalServiceError> {
+        self.check_access(Some(id), rights)?;
+        self.draft(id)
     }
 
     /// `after` has the weight that is to be published. If an operator has set one, a new weight takes its place.
@@ -159,10 +164,10 @@ impl AgentWrites {
         &mut self,
         mut next: OwnInstance,
         mut after: Instance,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
         let before = Arc::clone(next.stated());
-        self.check_restatement(&next, &after, admission)?;
+        self.check_restatement(&next, &after, rights)?;
         self.check_budget(&after, 0)?;
         after.registered_at = before.registered_at;
         let set_weight = next.changes.weight.map(|_| std::mem::replace(&mut after.weight, before.weight));
@@ -186,14 +191,14 @@ impl AgentWrites {
         &self,
         own: &OwnInstance,
         after: &Instance,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<(), LocalServiceError> {
         let before = own.stated();
         if after.id != before.id {
             return Err(LocalServiceError::IdChanged { before: before.id.clone(), after: after.id.clone() });
         }
         check_size(after)?;
-        (admission.admit)(self, after)?;
+        rights.check_policy(after)?;
         let is_external = self.registered(&before.id).is_some_and(|(_, entry)| entry.external.is_some());
         if (own.is_shared() && !is_external) || own.health.lease != LeaseState::None {
             check_room(after)?;

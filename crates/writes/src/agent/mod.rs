@@ -3,11 +3,13 @@
 //! Each write is checked, then made, and then gets a [`WriteTicket`]. A write that is refused has changed nothing.
 //!
 //! - the writes: `registering`, `changing`, `checking`, `sharing` (statements and duties) and `sessions`
+//! - `access`: the rights that they need
 //! - `saving`: what goes to the data directory, and what must wait for it; `restoring`: what comes back from there
 //! - `taking_on`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
 
+mod access;
 mod answers;
 mod changing;
 mod checking;
@@ -27,11 +29,12 @@ use std::collections::BTreeSet;
 use std::hash::{Hash as _, Hasher};
 use std::sync::Arc;
 
+pub use access::MAPPING_GROUP;
 pub use answers::WriteTicket;
 pub use changing::InstanceDrain;
 pub use checking::NumberedCheck;
 pub use counts::WriteCounts;
-pub use registering::{Admission, check_definitions};
+pub use registering::check_definitions;
 pub use restoring::SavedFiles;
 pub use saving::SaveBatch;
 pub use sessions::RenewedSession;

@@ -13,6 +13,7 @@ use crate::external_node::without_reserved_keys;
 use crate::lease::{ADDED_KEYS, Lease, check_room, lease_check_id};
 use crate::ledger::{WriteRefusal, with_override};
 use crate::registered_instance::{CheckStates, RegisteredInstance};
+use crate::rights::WriteRights;
 use crate::rule_keys::check_no_rule_keys;
 use crate::saved::SavedInstance;
 use tidings_core::effect::InputError;
@@ -24,34 +25,6 @@ use tidings_core::own::{OperatorChanges, OwnInstance, OwnerKind};
 use tidings_core::records::table::RECORDS_PER_OWNER_MAX;
 use tidings_core::records::{Instance, Key};
 use tidings_core::view::View;
-
-/// Checks that the client and the agent's identity may publish an instance.
-type Admit<'a> = &'a dyn Fn(&AgentWrites, &Instance) -> Result<(), LocalServiceError>;
-
-/// The rights under which a write is made.
-#[derive(Clone, Copy)]
-pub struct Admission<'a> {
-    /// Gets each instance when it is complete, before anything changes.
-    pub admit: Admit<'a>,
-    /// Whether the agent requires a token for changes.
-    pub is_guarded: bool,
-    /// Whether it takes no changes from other members.
-    pub is_holder_only: bool,
-}
-
-impl Admission<'_> {
-    /// An agent without tokens and without a policy.
-    pub const OPEN: Self = Self { admit: &|_, _| Ok(()), is_guarded: false, is_holder_only: false };
-
-    /// Replaces the metadata that another holder has added by that of this agent.
-    fn mark_as_own(self, copy: &mut Instance) {
-        for key in [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, GUARDED, HOLDER_ONLY] {
-            copy.meta.remove(key);
-        }
-        let marks = [self.is_guarded.then_some(GUARDED), self.is_holder_only.then_some(HOLDER_ONLY)];
-        copy.meta.extend(marks.into_iter().flatten().map(|key| (key.into(), "".into())));
-    }
-}
 
 /// Why this agent gets a copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -90,7 +63,7 @@ struct RequestPlan {
 pub fn check_definitions(all: &[ServiceDefinition], member: &str) -> Result<(), (Arc<str>, LocalServiceError)> {
     let mut writes = AgentWrites::without_member(member, None);
     for definition in all {
-        let registered = writes.register_all(vec![definition.clone()], ExistingInstance::Refuse, Admission::OPEN);
+        let registered = writes.register_all(vec![definition.clone()], ExistingInstance::Refuse, &WriteRights::OPEN);
         registered.map(drop).map_err(|refused| (Arc::clone(&definition.instance.service), refused.error))?;
     }
     Ok(())
@@ -103,13 +76,13 @@ impl AgentWrites {
         &mut self,
         definition: ServiceDefinition,
         existing: ExistingInstance,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<(WriteTicket, Key), LocalServiceError> {
         let promise = if definition.external.is_some() && definition.origin == Origin::Client {
             check_no_rule_keys(&definition.instance)?;
-            self.add_copy(definition, existing, CopyCause::Registration, admission)?
+            self.add_copy(definition, existing, CopyCause::Registration, rights)?
         } else {
-            self.add_all(vec![definition], existing, admission).map_err(|refused| refused.error)?
+            self.add_all(vec![definition], existing, rights).map_err(|refused| refused.error)?
         };
         let id = promise.records[0].clone();
         Ok((self.answer_after_save(promise), id))
@@ -120,9 +93,9 @@ impl AgentWrites {
         &mut self,
         definitions: Vec<ServiceDefinition>,
         existing: ExistingInstance,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<(WriteTicket, Vec<Key>), BatchError> {
-        let promise = self.add_all(definitions, existing, admission)?;
+        let promise = self.add_all(definitions, existing, rights)?;
         let ids = promise.records.clone();
         Ok((self.answer_after_save(promise), ids))
     }
@@ -132,11 +105,11 @@ impl AgentWrites {
         &mut self,
         instance: Instance,
         checks: Vec<Check>,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
         check_room(&instance)?;
         let definition = ServiceDefinition { checks, ..ServiceDefinition::new(instance, Origin::Client) };
-        let promise = self.add_copy(definition, ExistingInstance::KeepChecks, CopyCause::Registration, admission)?;
+        let promise = self.add_copy(definition, ExistingInstance::KeepChecks, CopyCause::Registration, rights)?;
         Ok(self.answer_after_save(promise))
     }
 
@@ -145,10 +118,10 @@ impl AgentWrites {
         &mut self,
         mut instance: Instance,
         lease: Lease,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
         instance.meta.retain(|key, _| !ADDED_KEYS.contains(&&**key));
-        let promise = self.add_leased(instance, lease, CopyCause::Registration, admission)?;
+        let promise = self.add_leased(instance, lease, CopyCause::Registration, rights)?;
         Ok(self.answer_after_save(promise))
     }
 
@@ -157,15 +130,15 @@ impl AgentWrites {
         instance: Instance,
         lease: Lease,
         cause: CopyCause,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<Promise, LocalServiceError> {
         check_room(&instance)?;
         let check = lease.to_check(&instance.id);
         let existing = ExistingInstance::KeepChecks;
         let definition = ServiceDefinition::new(instance, Origin::Client).with_check(check);
         let promise = match IdSpace::of(&definition.instance) {
-            Some(_) => self.add_copy(definition, existing, cause, admission)?,
-            None => self.add_all(vec![definition], existing, admission).map_err(|refused| refused.error)?,
+            Some(_) => self.add_copy(definition, existing, cause, rights)?,
+            None => self.add_all(vec![definition], existing, rights).map_err(|refused| refused.error)?,
         };
         self.renew_lease(&promise.records[0]);
         Ok(Promise { starts_leases: true, ..promise })
@@ -176,7 +149,7 @@ impl AgentWrites {
         &mut self,
         saved: SavedInstance,
         cause: CopyCause,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<Promise, LocalServiceError> {
         let SavedInstance { id, instance, external, warning_weight, checks, set_weight, .. } = saved;
         let mut instance = without_reserved_keys(instance.ok_or_else(|| LocalServiceError::unknown(&id))?);
@@ -184,7 +157,7 @@ impl AgentWrites {
         let mut definition = ServiceDefinition::new(instance, Origin::Client);
         (definition.external, definition.warning_weight) = (external, warning_weight);
         definition.checks = checks.iter().map(|saved| saved.check.clone()).collect();
-        let promise = self.add_copy(definition, ExistingInstance::Refuse, cause, admission)?;
+        let promise = self.add_copy(definition, ExistingInstance::Refuse, cause, rights)?;
         for saved in checks {
             let restored = self.restored_check(saved);
             self.table.insert_check(Some(&id), restored);
@@ -208,13 +181,13 @@ impl AgentWrites {
         &mut self,
         definitions: Vec<ServiceDefinition>,
         existing: ExistingInstance,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<Promise, BatchError> {
         let (mut request, mut planned) = (RequestPlan::default(), Vec::new());
         for (index, definition) in definitions.into_iter().enumerate() {
             let plan = || {
                 let mut definition = complete(definition, &self.setup.name)?;
-                (admission.admit)(self, &definition.instance)?;
+                self.check_registration(&definition.instance, rights)?;
                 let before = self.registered(&definition.instance.id).map(|(own, _)| own.stated().registered_at);
                 definition.instance.registered_at = before.unwrap_or(self.unix_ms());
                 let one = self.plan(definition, existing, &mut request)?;
@@ -230,11 +203,11 @@ impl AgentWrites {
         mut definition: ServiceDefinition,
         existing: ExistingInstance,
         cause: CopyCause,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<Promise, LocalServiceError> {
-        admission.mark_as_own(&mut definition.instance);
+        mark_as_own(&mut definition.instance, rights);
         let mut definition = complete_with_private_keys(definition, &self.setup.name)?;
-        (admission.admit)(self, &definition.instance)?;
+        self.check_registration(&definition.instance, rights)?;
         let mut copy = definition.instance.clone();
         // No real rank is longer.
         definition.instance.registered_at = u64::MAX;
@@ -385,4 +358,13 @@ impl AgentWrites {
         }
         id
     }
+}
+
+/// Replaces the metadata that another holder has added by that of this agent.
+fn mark_as_own(copy: &mut Instance, rights: &WriteRights) {
+    for key in [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, GUARDED, HOLDER_ONLY] {
+        copy.meta.remove(key);
+    }
+    let marks = [rights.has_token.then_some(GUARDED), rights.is_holder_only.then_some(HOLDER_ONLY)];
+    copy.meta.extend(marks.into_iter().flatten().map(|key| (key.into(), "".into())));
 }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use super::answers::Promise;
 use super::registering::CopyCause;
-use super::{Admission, AgentWrites, WriteTicket};
+use super::{AgentWrites, WriteTicket};
 use crate::error::LocalServiceError;
 use crate::lease::{Lease, lease_check_id};
 use crate::ledger::SessionRefusal;
+use crate::rights::WriteRights;
 use tidings_core::ledger::{NamedLease, SessionKey};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
@@ -33,7 +34,7 @@ impl AgentWrites {
         key: SessionKey,
         status_of: fn(&Instance) -> InstanceStatus,
         deregister_after: Duration,
-        admission: Admission<'_>,
+        rights: &WriteRights,
     ) -> Result<RenewedSession, SessionRefusal> {
         let (renewal, revision) = (self.ledger.renew_session(key)?, self.revision);
         for id in &renewal.held {
@@ -43,7 +44,7 @@ impl AgentWrites {
         for copy in renewal.moving {
             let ttl = NamedLease::of(&copy).map_or(renewal.ttl, |named| named.ttl);
             let (status, lease) = (status_of(&copy), Lease { ttl, deregister_after });
-            match self.add_leased(copy.with_status(status), lease, CopyCause::TakeOver, admission) {
+            match self.add_leased(copy.with_status(status), lease, CopyCause::TakeOver, rights) {
                 Ok(moved) => promise.records.extend(moved.records),
                 // A later registration here has replaced the instance.
                 Err(LocalServiceError::UnknownInstance { .. }) => {}
@@ -67,8 +68,11 @@ impl AgentWrites {
     }
 
     /// Ends a session at all agents, and removes the instances that are still its own.
-    pub fn close_session(&mut self, key: SessionKey, has_token: bool) -> Result<WriteTicket, LocalServiceError> {
-        self.state(&Key::member(), |ledger| ledger.close_session(key, has_token))
+    pub fn close_session(&mut self, key: SessionKey, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
+        for copy in self.ledger.session_copies(key) {
+            rights.require_service(copy.instance.service())?;
+        }
+        self.state(&Key::member(), |ledger| ledger.close_session(key, rights.has_token))
     }
 
     /// Withdraws the instances of a session whose client has gone without a word. It may only have lost its connection,

@@ -9,6 +9,7 @@ use super::{AgentWrites, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::error::LocalServiceError;
 use crate::ledger::{AgentLedger, CopyDuty, Removal, WriteRefusal, with_override};
+use crate::rights::WriteRights;
 use tidings_core::ledger::{CHANGES_MAX, Rank, Retention, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::own::{FieldChange, Maintenance, OperatorChanges};
@@ -32,8 +33,6 @@ pub fn removal_of(instance: &Instance) -> Vec<Removal> {
 }
 
 /// # Shared instances
-///
-/// `has_token` says whether a token was checked for the write.
 impl AgentWrites {
     /// A rank above all that this agent has seen. A removal with it ends all that was written before now.
     pub fn next_rank(&mut self) -> Result<Rank, LocalServiceError> {
@@ -45,9 +44,14 @@ impl AgentWrites {
         &mut self,
         removals: &[Removal],
         rank: Rank,
-        has_token: bool,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
-        self.state(&Key::member(), |ledger| ledger.remove(removals, rank, has_token))
+        for removal in removals.iter().filter(|_| rights.limit.is_some()) {
+            let mut removed = self.ledger.removed_by(removal);
+            removed.retain(|copy| copy.rank <= rank);
+            rights.require_copies(&removed)?;
+        }
+        self.state(&Key::member(), |ledger| ledger.remove(removals, rank, rights.has_token))
     }
 
     /// Makes an operator's change of the instance whose copy this is. Its holder need not be running.
@@ -55,11 +59,12 @@ impl AgentWrites {
         &mut self,
         copy: &Instance,
         change: FieldChange,
-        has_token: bool,
+        rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
+        rights.require_service(&copy.service)?;
         check_field(&change)?;
         let id = SharedId::of(copy).ok_or_else(|| LocalServiceError::unknown(&copy.id))?;
-        self.ledger.change(&id, change, has_token).map_err(|refusal| self.error_of(&copy.id, refusal))?;
+        self.ledger.change(&id, change, rights.has_token).map_err(|refusal| self.error_of(&copy.id, refusal))?;
         self.saving.note_statement();
         Ok(self.answer_after_duties(Promise { applied_to: Some(id), ..Promise::shared() }))
     }

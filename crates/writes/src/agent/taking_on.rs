@@ -1,18 +1,15 @@
 //! Takes on the instances without a lease whose holder has left, has failed, or is cut off.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::registering::CopyCause;
-use super::{Admission, AgentWrites, LOCAL_INSTANCES_MAX};
+use super::{AgentWrites, LOCAL_INSTANCES_MAX};
 use crate::SERVICES_LOG;
 use crate::entry_definition::EntryDefinition;
-use crate::error::LocalServiceError;
-use tidings_core::ledger::metadata::GUARDED;
+use crate::rights::WriteRights;
 use tidings_core::ledger::{KnownCopy, Rank, Retention};
 use tidings_core::node::{Node, OWN_CHANGES_PER_SECOND};
 use tidings_core::own::OwnInstance;
-use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
 /// An agent takes on entries only while it has fewer instances than this. The rest is for its own clients.
@@ -27,33 +24,12 @@ const LOG_EVERY: Duration = Duration::from_secs(10);
 
 #[derive(Default, Debug)]
 pub(super) struct TakingOn {
-    /// Whether this agent requires a token for changes.
-    requires_token: bool,
     /// When the log may next tell of an entry that was taken on, and of one that was not.
     next_line_at: [Time; 2],
 }
 
 /// # Entries of other agents
 impl AgentWrites {
-    /// Notes whether this agent requires a token for changes.
-    pub const fn set_requires_token(&mut self, requires_token: bool) {
-        self.taking_on.requires_token = requires_token;
-    }
-
-    /// Checks that a client of this agent may change an instance here. An entry that was registered with a token needs
-    /// one still, although this agent may require none.
-    pub fn check_protection(&self, id: &Key) -> Result<(), LocalServiceError> {
-        self.own.get(id).filter(|own| self.is_taken_on(own)).map_or(Ok(()), |own| self.check_guard(own.stated()))
-    }
-
-    pub(super) fn check_guard(&self, entry: &Instance) -> Result<(), LocalServiceError> {
-        if self.taking_on.requires_token || !entry.meta.contains_key(GUARDED) {
-            return Ok(());
-        }
-        let owner = self.member_name(Rank::of(entry).writer);
-        Err(LocalServiceError::GuardedElsewhere { id: entry.id.clone(), owner })
-    }
-
     pub(super) fn is_taken_on(&self, own: &OwnInstance) -> bool {
         is_entry(own) && Rank::of(own.stated()).is_taken_on_by(self.own.me(), own.stated().registered_at)
     }
@@ -102,12 +78,13 @@ impl AgentWrites {
         if self.table.instances().len() >= TAKEN_ON_BELOW {
             return Err(format!("this agent has {TAKEN_ON_BELOW} instances, and takes on no more"));
         }
-        let admit = |_: &Self, instance: &Instance| {
-            let allowed = node.check_own_instance(&Arc::new(instance.clone()));
-            allowed.map_err(|forbidden| LocalServiceError::Forbidden { why: forbidden.to_string() })
+        let rights = &WriteRights {
+            has_token: copy.is_guarded,
+            limit: None,
+            policy: node.instance_policy(),
+            is_holder_only: copy.is_holder_only,
         };
-        let admission = Admission { admit: &admit, is_guarded: copy.is_guarded, is_holder_only: copy.is_holder_only };
-        self.add_saved(entry, CopyCause::StandIn, admission).map(drop).map_err(|error| error.to_string())
+        self.add_saved(entry, CopyCause::StandIn, rights).map(drop).map_err(|error| error.to_string())
     }
 
     fn may_log(&mut self, kind: usize) -> bool {

@@ -8,7 +8,9 @@ use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use crate::definition::{ExistingInstance, ServiceDefinition};
 use crate::lease::Lease;
 use crate::ledger::CopyDuty;
+use crate::rights::WriteRights;
 use crate::saved::{SavedCheck, SavedInstance};
+use tidings_core::identity::{IdentityName, InstancePolicy, RuleBook};
 use tidings_core::ledger::WeightOverride;
 use tidings_core::ledger::metadata::ETCD_LEASE;
 use tidings_core::own::{FieldChange, Maintenance, OperatorChanges, OwnerKind};
@@ -47,7 +49,7 @@ fn of_program(definition: ServiceDefinition) -> ServiceDefinition {
 }
 
 fn put(writes: &mut AgentWrites, definition: ServiceDefinition) -> Result<(), LocalServiceError> {
-    writes.register(definition, ExistingInstance::KeepChecks, Admission::OPEN).map(drop)
+    writes.register(definition, ExistingInstance::KeepChecks, &WriteRights::OPEN).map(drop)
 }
 
 fn serial_of(writes: &AgentWrites, id: &str) -> u64 {
@@ -96,7 +98,10 @@ fn a_registration_is_refused_if_the_node_has_no_room_or_a_long_backlog() {
     let refused = put(&mut writes, definition("w", 0));
     assert!(matches!(refused, Err(LocalServiceError::Refused(InputError::TooManyChanges { .. }))));
     assert!(writes.registered(&w()).is_none() && writes.take_answers().is_empty());
-    assert!(writes.begin_drain(&Key::from("1"), RemovalReach::UntilNow, Admission::OPEN).is_ok(), "it is in the queue");
+    assert!(
+        writes.begin_drain(&Key::from("1"), RemovalReach::UntilNow, &WriteRights::OPEN).is_ok(),
+        "it is in the queue"
+    );
     turn_at(&mut writes, 100);
     assert!(!writes.take_answers().is_empty());
 }
@@ -114,10 +119,10 @@ fn redefined_checks_keep_their_level_and_others_are_removed_as_requested() {
     assert_eq!(serial_of(&writes, "service:w"), serial, "an equal check goes on");
 
     let other = of_program(definition("w", 0).with_check(Check::ttl(Duration::from_secs(9))));
-    assert!(writes.register(other, ExistingInstance::KeepClientChecks, Admission::OPEN).is_ok());
+    assert!(writes.register(other, ExistingInstance::KeepClientChecks, &WriteRights::OPEN).is_ok());
     assert_eq!(level(&writes, "service:w"), Level::Passing, "it is of the same kind");
     assert!(serial_of(&writes, "service:w") != serial && writes.check("more").is_none());
-    assert!(writes.register(definition("w", 0), ExistingInstance::Replace, Admission::OPEN).is_ok());
+    assert!(writes.register(definition("w", 0), ExistingInstance::Replace, &WriteRights::OPEN).is_ok());
     assert_eq!(writes.check_ids().count(), 0);
 }
 
@@ -128,7 +133,7 @@ fn a_refused_request_changes_nothing_and_the_next_one_gets_what_was_saved() {
     let kept = SavedInstance { id: w(), checks: vec![further], set_weight, ..SavedInstance::member() };
     let mut writes = restarted(vec![kept.clone()]);
     let request = vec![of_program(definition("w", 1)), definition("x", CHECKS_MAX + 1)];
-    let refused = writes.register_all(request, ExistingInstance::Refuse, Admission::OPEN).unwrap_err();
+    let refused = writes.register_all(request, ExistingInstance::Refuse, &WriteRights::OPEN).unwrap_err();
     assert_eq!((refused.index, writes.revision(), turn(&mut writes)), (Some(1), 0, 0));
     assert_eq!(writes.saved_entry(&w()), Some(kept));
     put(&mut writes, of_program(definition("w", 1))).unwrap();
@@ -139,7 +144,7 @@ fn a_refused_request_changes_nothing_and_the_next_one_gets_what_was_saved() {
 fn an_instance_may_take_the_check_id_that_an_earlier_one_of_its_request_gives_up() {
     let (mut writes, check) = (agent(), Check::tcp("h:1").with_id("c"));
     put(&mut writes, definition("w", 0).with_check(check.clone())).unwrap();
-    let mut register = |request| writes.register_all(request, ExistingInstance::Replace, Admission::OPEN).is_ok();
+    let mut register = |request| writes.register_all(request, ExistingInstance::Replace, &WriteRights::OPEN).is_ok();
     let with_check = |id| definition(id, 0).with_check(check.clone());
     assert!(!register(vec![with_check("x"), definition("w", 0)]));
     assert!(!register(vec![definition("w", 0), with_check("x"), with_check("y")]));
@@ -169,14 +174,14 @@ fn with_unsaved_copy() -> AgentWrites {
     let mut writes = restarted(Vec::new());
     writes.ledger.ledger.phase = MemberPhase::Ready;
     let copy = definition("w", 0).instance.with_meta(ETCD_LEASE, "0/0");
-    assert!(writes.register_lasting(copy, Vec::new(), Admission::OPEN).is_ok());
+    assert!(writes.register_lasting(copy, Vec::new(), &WriteRights::OPEN).is_ok());
     writes
 }
 
 #[test]
 fn the_drain_of_a_copy_that_waits_for_its_save_is_answered_once_it_is_published() {
     let mut writes = with_unsaved_copy();
-    let (drain, _) = writes.begin_drain(&w(), RemovalReach::UntilNow, Admission::OPEN).unwrap();
+    let (drain, _) = writes.begin_drain(&w(), RemovalReach::UntilNow, &WriteRights::OPEN).unwrap();
     assert!(turn(&mut writes) == 0 && writes.take_answers().is_empty());
     writes.begin_save();
     writes.end_save();
@@ -191,7 +196,7 @@ fn an_update_keeps_the_weight_that_another_agent_has_set_meanwhile() {
     let read = writes.stated(&w()).unwrap();
     let weight = Some(WeightOverride { weight: 7, instead_of: 1 });
     writes.carry_out(&w(), CopyDuty::Serve(OperatorChanges { weight, ..OperatorChanges::default() }));
-    assert!(writes.update(&read, read.clone().with_tag("v2"), Admission::OPEN).is_ok());
+    assert!(writes.update(&read, read.clone().with_tag("v2"), &WriteRights::OPEN).is_ok());
     let record = writes.published(&w()).unwrap();
     assert_eq!((record.weight, record.tags.contains("v2")), (7, true));
 }
@@ -200,9 +205,11 @@ fn an_update_keeps_the_weight_that_another_agent_has_set_meanwhile() {
 fn a_weight_and_a_drain_that_the_policy_forbids_change_nothing() {
     let mut writes = agent();
     put(&mut writes, definition("w", 0)).unwrap();
-    let (before, forbidden) =
-        (writes.published(&w()), Admission { admit: &|_, _| Err(LocalServiceError::Stopped), ..Admission::OPEN });
-    assert!(writes.set(&w(), FieldChange::Weight(0), false, forbidden).is_err());
+    let before = writes.published(&w());
+    let rules = Arc::clone(RuleBook::new("c", &["operator/*"]).access());
+    let policy = InstancePolicy { identity: IdentityName::new("c", "service/other"), rules };
+    let forbidden = &WriteRights { policy: Some(policy), ..WriteRights::OPEN };
+    assert!(writes.set(&w(), FieldChange::Weight(0), forbidden).is_err());
     assert!(writes.begin_drain(&w(), RemovalReach::UntilNow, forbidden).is_err());
     assert_eq!(writes.published(&w()), before);
 }
@@ -211,7 +218,7 @@ fn a_weight_and_a_drain_that_the_policy_forbids_change_nothing() {
 fn a_lease_counts_from_the_answer_to_its_registration() {
     let mut writes = restarted(Vec::new());
     let lease = Lease { ttl: Duration::from_secs(2), deregister_after: Duration::from_secs(60) };
-    assert!(writes.register_leased(definition("w", 0).instance, lease, Admission::OPEN).is_ok());
+    assert!(writes.register_leased(definition("w", 0).instance, lease, &WriteRights::OPEN).is_ok());
     writes.begin_save();
     turn_at(&mut writes, 1_500);
     writes.end_save();
@@ -245,10 +252,11 @@ fn maintenance_of_a_withdrawn_instance_leaves_nothing_behind() {
     let maintenance = FieldChange::Maintenance(Some(Maintenance { reason: "late".into(), until_ms: None }));
     put(&mut writes, definition("w", 0)).unwrap();
     assert!(
-        writes.set(&w(), maintenance.clone(), false, Admission::OPEN).is_ok() && writes.deregister(&w(), false).is_ok()
+        writes.set(&w(), maintenance.clone(), &WriteRights::OPEN).is_ok()
+            && writes.deregister(&w(), &WriteRights::OPEN).is_ok()
     );
     assert!(matches!(
-        writes.set(&w(), maintenance, false, Admission::OPEN),
+        writes.set(&w(), maintenance, &WriteRights::OPEN),
         Err(LocalServiceError::UnknownInstance { .. })
     ));
     assert_eq!(writes.begin_save().instances, [(w(), None)]);
@@ -291,14 +299,14 @@ fn a_weight_set_by_hand_outlives_a_restart_until_the_configuration_says_another(
     };
     let mut before = restarted(Vec::new());
     put(&mut before, configured(1)).unwrap();
-    assert!(before.set(&w(), FieldChange::Weight(0), false, Admission::OPEN).is_ok());
+    assert!(before.set(&w(), FieldChange::Weight(0), &WriteRights::OPEN).is_ok());
     let weight_after = |said| {
         let mut writes = restarted(before.saved_entry(&w()).into_iter().collect());
         put(&mut writes, configured(said)).unwrap();
         writes.published(&w()).unwrap().weight
     };
     assert_eq!((weight_after(1), weight_after(5)), (0, 5));
-    assert!(before.set(&w(), FieldChange::Weight(1), false, Admission::OPEN).is_ok());
+    assert!(before.set(&w(), FieldChange::Weight(1), &WriteRights::OPEN).is_ok());
     let saved = before.saved_entry(&w()).unwrap().set_weight;
     assert_eq!(saved, Some(WeightOverride { weight: 1, instead_of: 1 }), "clients may have another default");
 }

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use super::answers::Promise;
 use super::registering::CopyCause;
-use super::{Admission, AgentWrites, WriteTicket};
+use super::{AgentWrites, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::entry_definition::EntryDefinition;
 use crate::error::LocalServiceError;
+use crate::rights::WriteRights;
 use crate::saved::SavedInstance;
 use tidings_core::effect::Report;
 use tidings_core::ledger::{KnownCopy, Rank, SharedId};
@@ -47,10 +48,10 @@ impl AgentWrites {
     }
 
     /// Registers a withheld entry anew, with its checks.
-    pub fn register_withheld(&mut self, id: &Key, admission: Admission<'_>) -> Result<WriteTicket, LocalServiceError> {
+    pub fn register_withheld(&mut self, id: &Key, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
         let entry = self.withholding.entries.get(id).ok_or_else(|| LocalServiceError::unknown(id))?;
-        entry.instance.iter().try_for_each(|instance| self.check_guard(instance))?;
-        let promise = self.add_saved(entry.clone(), CopyCause::Registration, admission)?;
+        entry.instance.iter().try_for_each(|instance| self.check_token(instance, rights))?;
+        let promise = self.add_saved(entry.clone(), CopyCause::Registration, rights)?;
         Ok(self.answer_after_save(promise))
     }
 

@@ -6,7 +6,7 @@ mod unranked;
 use std::collections::BTreeSet;
 
 use crate::ledger::{AgentLedger, Removal, WriteRefusal};
-use crate::{AgentWrites, LocalServiceError, WriteTicket};
+use crate::{AgentWrites, LocalServiceError, WriteRights, WriteTicket};
 use tidings_core::ledger::{IdHistory, KnownCopy, NamedLease, Rank, Retention, SharedId};
 use tidings_core::own::CopyWithdrawal;
 use tidings_core::records::Instance;
@@ -88,9 +88,14 @@ impl AgentLedger {
 impl AgentWrites {
     /// Does what such an agent means when it asks this one to withdraw a copy. It also asks for copies that were
     /// replaced, and its next registration ranks by its own clock. So the statement ends no later registration.
-    pub fn withdraw_copy(&mut self, copy: &Instance, which: CopyWithdrawal) -> Result<WriteTicket, LocalServiceError> {
+    pub fn withdraw_copy(
+        &mut self,
+        copy: &Instance,
+        which: CopyWithdrawal,
+        rights: &WriteRights,
+    ) -> Result<WriteTicket, LocalServiceError> {
         let id = SharedId::of(copy).ok_or_else(|| LocalServiceError::unknown(&copy.id))?;
-        self.check_protection(&copy.id)?;
+        self.check_access(Some(&copy.id), rights)?;
         self.state(&copy.id, |ledger| ledger.state_withdrawal(id, copy, which))
     }
 }

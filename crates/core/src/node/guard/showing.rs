@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::effect::{GoneReason, Report};
-use crate::identity::{AccessRules, Forbidden, IdentityCheck, IdentityRight, Permissions};
+use crate::identity::{AccessRules, Forbidden, IdentityCheck, IdentityRight, InstancePolicy, Permissions};
 use crate::membership::NodeId;
 use crate::node::Node;
 use crate::records::{Instance, Key, PackedInstance};
@@ -16,12 +16,17 @@ impl Node {
     /// # Errors
     /// The error names the rule that is missing.
     pub fn check_own_instance(&self, instance: &Arc<Instance>) -> Result<(), Forbidden> {
-        match self.guard.as_ref().filter(|guard| guard.enforces(IdentityCheck::Policy)) {
-            Some(guard) if self.joining.has_met_cluster() => {
-                guard.rules.access().check_instance(&guard.certified.identity, instance)
-            }
-            _ => Ok(()),
-        }
+        self.instance_policy().map_or(Ok(()), |policy| policy.check(instance))
+    }
+
+    /// What this member may publish. `None` if no policy is enforced, or the member cannot know it yet.
+    pub fn instance_policy(&self) -> Option<InstancePolicy> {
+        let guard = self.guard.as_ref()?;
+        let applies = guard.enforces(IdentityCheck::Policy) && self.joining.has_met_cluster();
+        applies.then(|| InstancePolicy {
+            identity: guard.certified.identity.clone(),
+            rules: Arc::clone(guard.rules.access()),
+        })
     }
 
     /// Whether what a member does with this right takes effect here.
