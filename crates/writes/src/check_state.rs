@@ -135,7 +135,8 @@ impl CheckState {
     }
 
     pub(crate) fn to_saved_level(&self) -> SavedLevel {
-        let (id, kind) = (Arc::clone(&self.check.id), self.check.kind.as_str().to_owned());
+        let id = Arc::clone(&self.check.id);
+        let kind = self.check.kind.as_str().to_owned();
         SavedLevel { id, kind, level: self.level(), since_ms: self.since_ms }
     }
 
@@ -150,7 +151,8 @@ impl CheckState {
         self.set_output(outcome.output, output_revision);
         self.checked_ms = Some(unix_ms);
         self.expires = expiry(&self.check, now);
-        let (level, mark) = (self.level(), self.mark());
+        let level = self.level();
+        let mark = self.mark();
         let is_stalled = self.check.finds_stalls && outcome.level == Level::Warning;
         self.stall = is_stalled.then(|| self.stall.unwrap_or_else(|| ProgramStall::begin(level, now)));
         let mut update = self.tracker.record_result(now, if is_stalled { Level::Passing } else { outcome.level });
@@ -182,7 +184,8 @@ impl CheckState {
             stall.is_critical = has_substitute && now >= stall.announced_at;
         }
         if self.level() != before {
-            (self.since_ms, self.critical_since) = (unix_ms, None);
+            self.since_ms = unix_ms;
+            self.critical_since = None;
         }
         self.level() != before
     }

@@ -31,7 +31,9 @@ impl InstanceTable {
         }
         if let Some(entry) = entry {
             self.owners.extend(entry.checks.keys().map(|check| (Arc::clone(check), Some(id.clone()))));
-            entry.checks.iter().for_each(|(id, check)| self.deadlines.set(id, check.next_due()));
+            for (id, check) in &entry.checks {
+                self.deadlines.set(id, check.next_due());
+            }
             self.instances.insert(id.clone(), entry);
         }
     }

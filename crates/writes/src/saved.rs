@@ -58,7 +58,8 @@ impl JournalEntry for SavedInstance {
 impl SavedInstance {
     /// An empty entry for the member.
     pub fn member() -> Self {
-        let (id, checks) = (Key::member(), Vec::new());
+        let id = Key::member();
+        let checks = Vec::new();
         Self {
             id,
             instance: None,

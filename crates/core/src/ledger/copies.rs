@@ -194,7 +194,9 @@ impl CopyTable {
                 (true, true) => drop(self.with_departed.insert(id.clone())),
                 (true, false) => drop(self.with_departed.remove(id)),
             }
-            copy.session().into_iter().for_each(|session| self.by_session.set(session, id, is_listed));
+            if let Some(session) = copy.session() {
+                self.by_session.set(session, id, is_listed);
+            }
         }
     }
 }

@@ -31,7 +31,8 @@ pub(super) struct Keeping {
 impl dyn LedgerRole + '_ {
     /// Keeps a statement, unless a later one has its place. `age` is how long it has been kept already.
     pub fn learn(&mut self, statement: RankedStatement, learned_from: LearnedFrom, age: Duration) {
-        let (slot, class) = (statement.slot(), StatementClass::of(&statement));
+        let slot = statement.slot();
+        let class = StatementClass::of(&statement);
         if !self.ledger().store_if_newer(statement, learned_from, age) {
             return;
         }
@@ -45,8 +46,10 @@ impl dyn LedgerRole + '_ {
     pub fn forget(&mut self, slot: &StatementSlot) {
         let ledger = self.ledger();
         let Some(kept) = ledger.store.at(slot) else { return };
-        let (statement, was_ended) = (kept.statement.clone(), ledger.is_ended_change(&kept.statement));
-        let (ids, is_ending) = (ledger.ids_touched_by(&statement), statement.claim.is_ending());
+        let statement = kept.statement.clone();
+        let was_ended = ledger.is_ended_change(&kept.statement);
+        let ids = ledger.ids_touched_by(&statement);
+        let is_ending = statement.claim.is_ending();
         ledger.showing.move_maintenance_end(&slot.subject, kept.ends_at, None);
         for id in ids.iter().filter(|_| is_ending) {
             let ledger = &*self.ledger();
@@ -55,7 +58,9 @@ impl dyn LedgerRole + '_ {
                 _ => is_ended_by(one, &statement) && ledger.is_ended_change(one),
             };
             let ended: Vec<_> = ledger.store.about(id.clone()).filter(is_ended).map(RankedStatement::slot).collect();
-            ended.iter().for_each(|change| self.forget(change));
+            for change in &ended {
+                self.forget(change);
+            }
         }
         self.ledger().store.remove(slot);
         self.after_forgetting(&statement, was_ended, &ids);
@@ -73,8 +78,11 @@ impl dyn LedgerRole + '_ {
         let Ledger { store, keeping, .. } = self.ledger();
         let next = store.after(keeping.reviewed_up_to.as_ref()).take(REVIEWED_AT_ONCE);
         let slots: Vec<_> = next.map(|kept| kept.statement.slot()).collect();
-        slots.iter().for_each(|slot| self.review(slot));
-        let (keeping, is_last_step) = (&mut self.ledger().keeping, slots.len() < REVIEWED_AT_ONCE);
+        for slot in &slots {
+            self.review(slot);
+        }
+        let keeping = &mut self.ledger().keeping;
+        let is_last_step = slots.len() < REVIEWED_AT_ONCE;
         keeping.reviewed_up_to = slots.last().filter(|_| !is_last_step).cloned();
         keeping.next_step_at = now + if is_last_step { REVIEW_PAUSE } else { REVIEW_STEP_EVERY };
         if is_last_step {
@@ -177,7 +185,9 @@ impl Ledger {
 
     /// Returns whether the statement was stored.
     fn store_if_newer(&mut self, statement: RankedStatement, learned_from: LearnedFrom, age: Duration) -> bool {
-        let (now, slot, digest) = (self.clock.now(), statement.slot(), statement_digest(&statement));
+        let now = self.clock.now();
+        let slot = statement.slot();
+        let digest = statement_digest(&statement);
         // A statement that has just arrived is news, even if the clocks make it seem old.
         let is_news = learned_from == LearnedFrom::OtherAgent && self.phase != MemberPhase::Joining;
         let least = if is_news { self.bounds.brief_kept } else { Duration::ZERO };
@@ -210,7 +220,8 @@ impl Ledger {
 
     /// The last copy of an instance without a lease stays, because only a removal ends that.
     fn forget_outdated_copies(&mut self) {
-        let (now, bounds) = (self.clock.now(), self.bounds);
+        let now = self.clock.now();
+        let bounds = self.bounds;
         for id in self.copies.with_departed().clone() {
             let has_holder = self.copies.of(&id).iter().any(|copy| !copy.has_departed());
             let goes = |copy: &KnownCopy| copy.is_outdated(now, &bounds) && (has_holder || copy.lease.is_some());

@@ -65,7 +65,9 @@ impl OtherAgents {
     }
 
     pub(super) fn set_page(&mut self, owner: NodeId, number: u16, digests: Vec<u64>) {
-        digests.iter().for_each(|digest| *self.listings.entry(*digest).or_default() += 1);
+        for digest in &digests {
+            *self.listings.entry(*digest).or_default() += 1;
+        }
         for digest in self.pages.remove(&(owner, number)).unwrap_or_default() {
             if let Entry::Occupied(count) = self.listings.entry(digest).and_modify(|count| *count -= 1)
                 && *count.get() == 0

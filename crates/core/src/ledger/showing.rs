@@ -194,7 +194,9 @@ impl dyn LedgerRole + '_ {
             Some(after) => self.ledger().showing.shown.insert(id.clone(), after.clone()),
             None => self.ledger().showing.shown.remove(id),
         };
-        before.iter().chain(&after).for_each(|copy| self.ledger().showing.decisions ^= copy.decision);
+        for copy in before.iter().chain(&after) {
+            self.ledger().showing.decisions ^= copy.decision;
+        }
         report_difference(before, after, reason, out);
     }
 }
@@ -242,7 +244,9 @@ impl Ledger {
         for id in self.copies.ids_of_holder(holder).cloned().collect::<Vec<_>>() {
             self.copies.edit(&id, |copies| {
                 let of_holder = copies.iter_mut().filter(|copy| copy.holder == holder);
-                of_holder.for_each(|copy| copy.is_holder_reachable = is_reachable);
+                for copy in of_holder {
+                    copy.is_holder_reachable = is_reachable;
+                }
             });
             let is_only_lease = matches!(self.copies.of(&id), [only] if only.lease.is_some());
             if !is_only_lease || !self.showing.shown.contains_key(&id) {

@@ -145,9 +145,9 @@ impl StatementStore {
         if statement.claim == Claim::PrefixRemoved {
             self.prefix_lengths.insert(statement.subject.as_str().len());
         }
-        stated_session(statement)
-            .into_iter()
-            .for_each(|session| self.by_session.set(session, &statement.subject, true));
+        if let Some(session) = stated_session(statement) {
+            self.by_session.set(session, &statement.subject, true);
+        }
         self.by_slot.insert(statement.slot(), Box::new(kept));
     }
 

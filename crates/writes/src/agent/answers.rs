@@ -73,7 +73,9 @@ pub(super) struct Answers {
 
 impl Answers {
     pub(super) fn note_followed(&mut self, now: Time) {
-        self.duties.iter_mut().rev().take_while(|(at, _)| at.is_none()).for_each(|(at, _)| *at = Some(now));
+        for (at, _) in self.duties.iter_mut().rev().take_while(|(at, _)| at.is_none()) {
+            *at = Some(now);
+        }
         self.has_news_of_holders = true;
     }
 
@@ -81,9 +83,13 @@ impl Answers {
         // A write of the agent alone was made before the drain began, and holds.
         if matches!(error, InputError::Draining | InputError::HasLeft) {
             let copies = self.promises_of(id).filter(|promise| promise.is_shared);
-            copies.for_each(|promise| promise.failure = Some(LocalServiceError::Leaving));
+            for promise in copies {
+                promise.failure = Some(LocalServiceError::Leaving);
+            }
         } else {
-            self.promises_of(id).for_each(|promise| promise.failure = Some(LocalServiceError::Refused(error.clone())));
+            for promise in self.promises_of(id) {
+                promise.failure = Some(LocalServiceError::Refused(error.clone()));
+            }
         }
     }
 
@@ -217,7 +223,9 @@ impl AgentWrites {
             _ => {}
         }
         if promise.starts_leases {
-            promise.records.iter().for_each(|id| self.renew_lease(id));
+            for id in &promise.records {
+                self.renew_lease(id);
+            }
         }
         if promise.applied_to.is_none() || promise.failure.is_some() {
             return self.answers.finish(write);

@@ -177,7 +177,9 @@ impl AgentWrites {
             self.rank_edit(&id, &before, &mut after, new_weight.clone())?;
         }
         next.restate(Arc::new(after));
-        new_weight.into_iter().for_each(|weight| next.set(weight));
+        if let Some(weight) = new_weight {
+            next.set(weight);
+        }
         if promise.is_shared {
             self.hold_until_saved(&before.id);
         } else {

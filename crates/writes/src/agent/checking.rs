@@ -157,7 +157,9 @@ impl AgentWrites {
     /// Applies a result. `run` is the number of the definition with which the run began: the result is ignored if the
     /// check was redefined since. It is `None` for a report.
     pub fn apply_result(&mut self, id: &str, run: Option<u64>, outcome: CheckOutcome) {
-        let (now, unix_ms, level) = (self.check_time(), self.unix_ms(), outcome.level);
+        let now = self.check_time();
+        let unix_ms = self.unix_ms();
+        let level = outcome.level;
         let apply = |check: &mut CheckState| {
             let is_current = run.is_none_or(|run| run == check.serial);
             is_current.then(|| check.apply(outcome, now, unix_ms, &mut self.checking.output_revision))
@@ -198,7 +200,9 @@ impl AgentWrites {
 
     /// The state of a check when it is defined. `replaced` is the check with the same id that it replaces.
     pub(super) fn defined_check(&mut self, check: Check, origin: Origin, replaced: Option<CheckState>) -> CheckState {
-        let (serial, now, unix_ms) = (self.next_serial(), self.check_time(), self.unix_ms());
+        let serial = self.next_serial();
+        let now = self.check_time();
+        let unix_ms = self.unix_ms();
         if let Some(replaced) = replaced {
             return replaced.redefined(check, origin, serial, now, unix_ms);
         }
@@ -213,7 +217,8 @@ impl AgentWrites {
     /// Makes the next TTL checks critical whose report did not arrive in time, and withdraws the next instances that
     /// were critical for too long.
     pub(super) fn expire_checks(&mut self) {
-        let (now, unix_ms) = (self.check_time(), self.unix_ms());
+        let now = self.check_time();
+        let unix_ms = self.unix_ms();
         for id in self.table.deadlines().due(now).take(CHANGES_PER_TURN).cloned().collect::<Vec<_>>() {
             let expire = |check: &mut CheckState| {
                 let has_expired = check.expires().is_some_and(|at| at <= now);
@@ -284,7 +289,8 @@ impl AgentWrites {
             self.table.update_check(check, CheckState::waive_deregistration);
             return;
         }
-        let (instance, is_entry) = (Arc::clone(own.stated()), is_entry(own));
+        let instance = Arc::clone(own.stated());
+        let is_entry = is_entry(own);
         tracing::warn!(target: SERVICES_LOG, id = %instance.id, "withdrawn: a check was critical for too long");
         self.counts.deregistered_critical += 1;
         if let Some(id) = SharedId::of(&instance).filter(|_| is_entry) {

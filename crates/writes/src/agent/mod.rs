@@ -190,7 +190,9 @@ impl AgentWrites {
         let own = of.and_then(|id| self.own.get(id));
         let maintenance = own.map_or(self.own.member_maintenance(), |own| own.changes.maintenance.as_ref());
         (own.map(|own| own.stated().status.as_str()), maintenance.map(|one| &one.reason)).hash(hasher);
-        self.table.checks_of(of).into_iter().flatten().for_each(|(_, check)| check.hash_shown(hasher));
+        for (_, check) in self.table.checks_of(of).into_iter().flatten() {
+            check.hash_shown(hasher);
+        }
     }
 
     /// Whether the node has a record of all that the agent holds and states.
@@ -210,7 +212,9 @@ impl AgentWrites {
     /// Withdraws all instances, and leaves the data directory as it is.
     pub fn close(&mut self) {
         self.saving = saving::Saving::new(false);
-        self.ids().cloned().collect::<Vec<_>>().iter().for_each(|id| self.remove_instance(id));
+        for id in &self.ids().cloned().collect::<Vec<_>>() {
+            self.remove_instance(id);
+        }
         self.own.set_member_maintenance(None);
         self.own.set_member_health(InstanceHealth::default());
     }
@@ -238,7 +242,8 @@ impl AgentWrites {
         let describe = |warning| (self.setup.describe_weights)(own.stated(), own.weight(), warning);
         health.marks.extend(entry.warning_weight.and_then(describe));
         if taking_on::is_entry(own) {
-            let (status, checks) = (own.stated().status.clone(), saving::checks_of_clients(&entry.checks));
+            let status = own.stated().status.clone();
+            let checks = saving::checks_of_clients(&entry.checks);
             health.definition =
                 EntryDefinition { status, warning_weight: entry.warning_weight, checks }.to_json(own.stated());
         }
@@ -381,7 +386,9 @@ impl MemberWrites for AgentWrites {
                 self.ledger.note_refused_page(number);
             }
         }
-        refusals.iter().for_each(|(id, error)| self.answers.note_refusal(id, error));
+        for (id, error) in &refusals {
+            self.answers.note_refusal(id, error);
+        }
         self.advance();
         self.end_wait_for_holders();
         refusals

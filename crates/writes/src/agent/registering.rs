@@ -155,7 +155,8 @@ impl AgentWrites {
         let mut instance = without_reserved_keys(instance.ok_or_else(|| LocalServiceError::unknown(&id))?);
         instance.weight = set_weight.map_or(instance.weight, |set| set.instead_of);
         let mut definition = ServiceDefinition::new(instance, Origin::Client);
-        (definition.external, definition.warning_weight) = (external, warning_weight);
+        definition.external = external;
+        definition.warning_weight = warning_weight;
         definition.checks = checks.iter().map(|saved| saved.check.clone()).collect();
         let promise = self.add_copy(definition, ExistingInstance::Refuse, cause, rights)?;
         for saved in checks {
@@ -183,7 +184,8 @@ impl AgentWrites {
         existing: ExistingInstance,
         rights: &WriteRights,
     ) -> Result<Promise, BatchError> {
-        let (mut request, mut planned) = (RequestPlan::default(), Vec::new());
+        let mut request = RequestPlan::default();
+        let mut planned = Vec::new();
         for (index, definition) in definitions.into_iter().enumerate() {
             let plan = || {
                 let mut definition = complete(definition, &self.setup.name)?;
@@ -250,7 +252,8 @@ impl AgentWrites {
         }
         let checks = self.plan_checks(&definition, existing, request)?;
         let ServiceDefinition { instance, origin, external, warning_weight, reports, .. } = definition;
-        let (entry, serial) = (RegisteredInstance { origin, external, warning_weight, checks }, self.next_serial());
+        let entry = RegisteredInstance { origin, external, warning_weight, checks };
+        let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(instance), OwnerKind::Agent, serial);
         own.health = self.health(&own, &entry);
         Ok(PlannedRegistration { own, entry, reports })
@@ -292,7 +295,8 @@ impl AgentWrites {
         existing: ExistingInstance,
         request: &mut RequestPlan,
     ) -> Result<CheckStates, LocalServiceError> {
-        let (id, origin) = (&definition.instance.id, definition.origin);
+        let id = &definition.instance.id;
+        let origin = definition.origin;
         let before = self.table.checks_of(Some(id)).cloned().unwrap_or_default();
         // A token for the earlier service must leave no check on this one.
         let goes_on = self.registered(id).is_some_and(|(own, _)| own.stated().service == definition.instance.service);
@@ -326,7 +330,9 @@ impl AgentWrites {
         definition: &ServiceDefinition,
         request: &RequestPlan,
     ) -> Result<Vec<Check>, LocalServiceError> {
-        let (id, mut checks, mut ids) = (&definition.instance.id, definition.checks.clone(), BTreeSet::new());
+        let id = &definition.instance.id;
+        let mut checks = definition.checks.clone();
+        let mut ids = BTreeSet::new();
         for (index, check) in checks.iter_mut().enumerate() {
             if check.id.is_empty() {
                 let number = if definition.checks.len() > 1 { format!(":{}", index + 1) } else { String::new() };

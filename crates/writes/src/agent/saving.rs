@@ -171,7 +171,8 @@ impl AgentWrites {
             copies: copies.filter_map(|id| self.published(&id).map(|record| (id, record))).collect(),
             pages: std::mem::take(&mut self.saving.holds_pages).then(|| self.ledger.take_due_pages()),
         });
-        let (now, ids) = (self.now(), std::mem::take(&mut self.saving.instances));
+        let now = self.now();
+        let ids = std::mem::take(&mut self.saving.instances);
         SaveBatch {
             withheld: self.withholding.take_unsaved(),
             statements: self.ledger.take_unsaved(),
@@ -196,7 +197,9 @@ impl AgentWrites {
     pub fn fail_save(&mut self, failure: &dyn Fn() -> LocalServiceError) {
         self.retry_save_later();
         self.saving.holds_pages = false;
-        std::mem::take(&mut self.saving.held_copies).iter().for_each(|id| self.own.release(id, None));
+        for id in &std::mem::take(&mut self.saving.held_copies) {
+            self.own.release(id, None);
+        }
         self.release_what_has_waited();
         self.end_wait_for_save(failure);
         self.advance();
@@ -245,13 +248,15 @@ impl AgentWrites {
         if id.is_member() {
             saved.maintenance = self.own.member_maintenance().cloned();
         } else if let Some(changes) = self.own.changes_of(id).filter(|_| !is_of_program) {
-            (saved.maintenance, saved.set_weight) = (changes.maintenance.clone(), changes.weight);
+            saved.maintenance = changes.maintenance.clone();
+            saved.set_weight = changes.weight;
         }
         if let Some((own, entry)) = self.registered(id).filter(|(_, entry)| entry.origin == Origin::Client) {
             let instance = Instance::clone(own.stated()).with_weight(own.weight()).published_at(self.own.address());
             saved.instance = Some(Rank::without_holder_mark(instance));
             saved.wildcards = Some(SavedWildcards::of(own.stated())).filter(SavedWildcards::has_any);
-            (saved.external, saved.warning_weight) = (entry.external.clone(), entry.warning_weight);
+            saved.external = entry.external.clone();
+            saved.warning_weight = entry.warning_weight;
             saved.has_statements = own.is_shared();
         }
         (!saved.is_empty()).then_some(saved)

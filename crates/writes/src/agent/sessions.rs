@@ -36,14 +36,16 @@ impl AgentWrites {
         deregister_after: Duration,
         rights: &WriteRights,
     ) -> Result<RenewedSession, SessionRefusal> {
-        let (renewal, revision) = (self.ledger.renew_session(key)?, self.revision);
+        let renewal = self.ledger.renew_session(key)?;
+        let revision = self.revision;
         for id in &renewal.held {
             self.renew_lease(id);
         }
         let mut promise = Promise::default();
         for copy in renewal.moving {
             let ttl = NamedLease::of(&copy).map_or(renewal.ttl, |named| named.ttl);
-            let (status, lease) = (status_of(&copy), Lease { ttl, deregister_after });
+            let status = status_of(&copy);
+            let lease = Lease { ttl, deregister_after };
             match self.add_leased(copy.with_status(status), lease, CopyCause::TakeOver, rights) {
                 Ok(moved) => promise.records.extend(moved.records),
                 // A later registration here has replaced the instance.
@@ -80,7 +82,9 @@ impl AgentWrites {
     pub fn release_session(&mut self, key: SessionKey) -> Result<WriteTicket, LocalServiceError> {
         self.state(&Key::member(), |ledger| {
             let copies: Vec<_> = ledger.session_copies(key).map(|copy| copy.instance.unpack()).collect();
-            copies.iter().for_each(|copy| ledger.supersede(copy));
+            for copy in &copies {
+                ledger.supersede(copy);
+            }
             Ok(())
         })
     }

@@ -144,7 +144,9 @@ impl AgentWrites {
             CopyDuty::Withhold => {
                 self.set_withheld(key, self.saved_entry(key));
                 let id = self.shared_copy(key).and_then(|copy| SharedId::of(&copy));
-                id.iter().for_each(|id| self.ledger.end_changes_of(id));
+                if let Some(id) = &id {
+                    self.ledger.end_changes_of(id);
+                }
                 self.remove_instance(key);
             }
         }
@@ -165,7 +167,8 @@ impl AgentWrites {
         if let Some(overridden) = overridden {
             next.restate(Arc::new(overridden));
         }
-        (next.changes.weight, next.changes.maintenance) = (changes.weight, changes.maintenance);
+        next.changes.weight = changes.weight;
+        next.changes.maintenance = changes.maintenance;
         self.put(next);
     }
 }

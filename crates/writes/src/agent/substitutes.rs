@@ -45,7 +45,8 @@ impl AgentWrites {
             self.substitutes.due = std::mem::take(&mut self.substitutes.checks);
         }
         self.substitutes.next_look_at = self.now() + LOOK_EVERY;
-        let (now, unix_ms) = (self.check_time(), self.unix_ms());
+        let now = self.check_time();
+        let unix_ms = self.unix_ms();
         for _ in 0..CHANGES_PER_TURN {
             let Some(id) = self.substitutes.due.pop_first() else { break };
             let is_stalled = self.table.check(&id).and_then(CheckState::mark) == Some(Instance::STALLED);

@@ -88,7 +88,8 @@ impl AgentWrites {
     }
 
     fn may_log(&mut self, kind: usize) -> bool {
-        let (now, next_at) = (self.now(), &mut self.taking_on.next_line_at[kind]);
+        let now = self.now();
+        let next_at = &mut self.taking_on.next_line_at[kind];
         let is_due = now >= *next_at;
         if is_due {
             *next_at = now + LOG_EVERY;

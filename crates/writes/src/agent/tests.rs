@@ -67,7 +67,9 @@ fn w() -> Key {
 #[test]
 fn one_instance_more_than_the_limit_is_refused_and_counted() {
     let mut writes = agent();
-    (0..LOCAL_INSTANCES_MAX).for_each(|n| put(&mut writes, definition(&n.to_string(), 0)).unwrap());
+    for n in 0..LOCAL_INSTANCES_MAX {
+        put(&mut writes, definition(&n.to_string(), 0)).unwrap();
+    }
     assert!(matches!(put(&mut writes, definition("more", 0)), Err(LocalServiceError::TooMany { count: 19_001, .. })));
     put(&mut writes, definition("0", 1)).expect("one that is there may be replaced");
     assert_eq!((writes.counts().limited, writes.counts().instances), (1, 19_000));
@@ -77,7 +79,9 @@ fn one_instance_more_than_the_limit_is_refused_and_counted() {
 #[test]
 fn one_check_above_the_limit_of_the_agent_is_refused_and_counted() {
     let mut writes = agent();
-    (0..LOCAL_CHECKS_MAX / CHECKS_MAX).for_each(|n| put(&mut writes, definition(&n.to_string(), CHECKS_MAX)).unwrap());
+    for n in 0..LOCAL_CHECKS_MAX / CHECKS_MAX {
+        put(&mut writes, definition(&n.to_string(), CHECKS_MAX)).unwrap();
+    }
     assert!(matches!(put(&mut writes, definition("more", 1)), Err(LocalServiceError::TooMany { what: "checks", .. })));
     assert!(writes.add_check(None, Check::tcp("h:1").with_id("more"), Origin::Client).is_err());
     put(&mut writes, definition("0", CHECKS_MAX)).expect("these are the same checks");
@@ -92,7 +96,9 @@ fn a_registration_is_refused_if_the_node_has_no_room_or_a_long_backlog() {
     let refused = put(&mut writes, definition("w", 0));
     assert!(matches!(refused, Err(LocalServiceError::Refused(InputError::TooManyRecords { .. }))));
     writes.free_records = usize::MAX;
-    (1..BACKLOG_MAX).for_each(|n| put(&mut writes, definition(&n.to_string(), 0)).unwrap());
+    for n in 1..BACKLOG_MAX {
+        put(&mut writes, definition(&n.to_string(), 0)).unwrap();
+    }
     writes.take_inputs();
     writes.note_results(vec![Err(InputError::TooManyChanges { limit: 1 })]);
     let refused = put(&mut writes, definition("w", 0));
@@ -142,7 +148,8 @@ fn a_refused_request_changes_nothing_and_the_next_one_gets_what_was_saved() {
 
 #[test]
 fn an_instance_may_take_the_check_id_that_an_earlier_one_of_its_request_gives_up() {
-    let (mut writes, check) = (agent(), Check::tcp("h:1").with_id("c"));
+    let mut writes = agent();
+    let check = Check::tcp("h:1").with_id("c");
     put(&mut writes, definition("w", 0).with_check(check.clone())).unwrap();
     let mut register = |request| writes.register_all(request, ExistingInstance::Replace, &WriteRights::OPEN).is_ok();
     let with_check = |id| definition(id, 0).with_check(check.clone());

@@ -106,7 +106,9 @@ impl AgentWrites {
         let decided = entries.by_ref().take(LOOKED_AT_ONCE).filter(|entry| self.is_decided_by_client(entry));
         let decided: Vec<_> = decided.map(|entry| entry.id.clone()).collect();
         self.withholding.next_key = entries.next().map(|entry| entry.id.clone());
-        decided.iter().for_each(|id| self.set_withheld(id, None));
+        for id in &decided {
+            self.set_withheld(id, None);
+        }
         let count = self.withholding.entries.len();
         if let Some(id) = self.withholding.untold.take().filter(|_| count > 0) {
             tracing::warn!(target: SERVICES_LOG, such_as = %id, "{count} instances are withheld: they were probably \

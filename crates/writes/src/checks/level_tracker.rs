@@ -84,7 +84,8 @@ impl LevelTracker {
     /// Ends the hold of a check that passes. It is held again only after its next failure.
     pub(crate) const fn release(&mut self) {
         if let Some(level) = self.withheld.take() {
-            (self.level, self.is_released) = (level, true);
+            self.level = level;
+            self.is_released = true;
         }
     }
 

@@ -70,7 +70,9 @@ impl AgentLedger {
         if !before.is_holder_bound {
             let before = before.instance.unpack();
             let rank = self.rank_to_remove(&before).edited();
-            self.unstated_changes(id, &before, rank).into_iter().for_each(|statement| self.state(statement));
+            for statement in self.unstated_changes(id, &before, rank) {
+                self.state(statement);
+            }
         }
     }
 

@@ -76,7 +76,8 @@ impl AgentLedger {
     fn note_entry_changed(&mut self, owner: NodeId, entry: &PackedInstance) {
         let place = (owner, entry.id().clone());
         let Some(stray) = self.old_holders.unranked.stray.get(&place) else { return };
-        let (before, after) = (stray.copy.instance.unpack(), entry.unpack());
+        let before = stray.copy.instance.unpack();
+        let after = entry.unpack();
         if (&before.address, &before.tags, &before.meta) != (&after.address, &after.tags, &after.meta) {
             self.old_holders.unranked.stray.remove(&place);
         }

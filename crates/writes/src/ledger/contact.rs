@@ -74,7 +74,8 @@ impl AgentLedger {
 
     /// Counts the time in touch, and ends the period when it is over.
     pub(super) fn follow_contact(&mut self) {
-        let (now, contact) = (self.ledger.clock.now(), &mut self.contact);
+        let now = self.ledger.clock.now();
+        let contact = &mut self.contact;
         let period = self.ledger.bounds.caught_up_after;
         let since_last_look = contact.looked_at.replace(now).map_or(Duration::ZERO, |at| now.since(at));
         contact.in_period += since_last_look.min(period / LOOKS_PER_PERIOD_MIN);
@@ -95,7 +96,8 @@ impl AgentLedger {
     /// client registered the instance here.
     pub(super) fn follow_statement(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.ledger.store.at(slot) else { return };
-        let (statement, rank) = (&kept.statement, kept.statement.rank);
+        let statement = &kept.statement;
+        let rank = kept.statement.rank;
         let is_later_here = |copy: &KnownCopy| copy.holder == self.ledger.me && copy.rank > rank;
         let has_returned = kept.learned_from == LearnedFrom::OtherAgent
             && statement.claim.is_change()
@@ -107,7 +109,9 @@ impl AgentLedger {
         if statement.claim.is_change() || is_lasting_ending(statement) {
             self.note_seen(rank);
         }
-        end.into_iter().for_each(|end| self.state(end));
+        if let Some(end) = end {
+            self.state(end);
+        }
     }
 
     /// Notes a statement that was dropped. An operator's change that has ended leaves a lasting statement of its end,
@@ -117,7 +121,9 @@ impl AgentLedger {
             self.note_changed_contact();
         }
         let end = statement.end_of_change().filter(|_| was_ended || statement.claim.is_end_of_change());
-        end.into_iter().for_each(|end| self.learn_derived(end));
+        if let Some(end) = end {
+            self.learn_derived(end);
+        }
     }
 
     /// Notes a registration without a lease whose id this agent did not have.
@@ -133,7 +139,9 @@ impl AgentLedger {
 
     pub(super) fn end_all_that_have_returned(&mut self) {
         let returned: Vec<_> = self.contact.returned.iter().flatten().cloned().collect();
-        returned.iter().for_each(|id| self.end_if_it_has_returned(id));
+        for id in &returned {
+            self.end_if_it_has_returned(id);
+        }
     }
 
     /// Ends a registration, and lets its holder withhold it.

@@ -52,7 +52,9 @@ impl AgentLedger {
             return None;
         }
         // Its client learns of that at the next renewal.
-        own.session().into_iter().for_each(|session| self.lose_session(session));
+        if let Some(session) = own.session() {
+            self.lose_session(session);
+        }
         Some(CopyDuty::Withdraw)
     }
 
@@ -75,13 +77,18 @@ impl AgentLedger {
             let is_set = one.claim.is_change() && !one.claim.is_end_of_change();
             is_set && self.missed_of_old_agents_us(one.retention).is_some_and(|missed_us| one.rank.time_us <= missed_us)
         });
-        doubted.map(RankedStatement::slot).collect::<Vec<_>>().iter().for_each(|slot| self.role().forget(slot));
-        self.doubts.restored.keys().for_each(|key| self.holding.look_at(key, self.ledger.clock.now()));
+        for slot in &doubted.map(RankedStatement::slot).collect::<Vec<_>>() {
+            self.role().forget(slot);
+        }
+        for key in self.doubts.restored.keys() {
+            self.holding.look_at(key, self.ledger.clock.now());
+        }
     }
 
     /// What the earlier start knew, as long as copies are in doubt. A crash must leave them in doubt.
     pub(super) fn knowledge_in_doubt_us(&self) -> Option<u64> {
-        let (horizons_us, known) = (self.horizons.at_start?.0, self.doubts.knew_until_us?);
+        let horizons_us = self.horizons.at_start?.0;
+        let known = self.doubts.knew_until_us?;
         let has_doubts = Retention::BOTH.into_iter().any(|one| self.missed_us(horizons_us, one).is_some());
         has_doubts.then_some(known[0].min(known[1]))
     }

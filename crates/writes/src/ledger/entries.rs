@@ -123,7 +123,8 @@ impl AgentLedger {
         let Some(id) = SharedId::of(instance) else { return false };
         let senior = self.ledger.copies.of(&id).iter().max_by_key(|copy| copy.seniority());
         let Some(copy) = senior.filter(|copy| copy.holder == holder && copy.lease.is_none()) else { return false };
-        let (rank, was_registered) = (copy.rank, self.ledger.history(&id).endings_of(copy).all(is_ending_in_doubt));
+        let rank = copy.rank;
+        let was_registered = self.ledger.history(&id).endings_of(copy).all(is_ending_in_doubt);
         self.end_in_doubt(&id, rank);
         was_registered
     }

@@ -51,7 +51,8 @@ impl Holding {
 impl AgentLedger {
     /// The next keys of the agent's copies for which it must ask [`duty`](Self::duty) now.
     pub(crate) fn take_due_copies(&mut self) -> BTreeSet<Key> {
-        let (now, mut keys) = (self.clock.now(), BTreeSet::new());
+        let now = self.clock.now();
+        let mut keys = BTreeSet::new();
         while keys.len() < CHANGES_PER_TURN && self.next_duty().is_some_and(|at| at <= now) {
             keys.extend(self.holding.due.pop_first().map(|(_, key)| key));
         }
@@ -81,7 +82,9 @@ impl AgentLedger {
         let is_latest = copies.iter().all(|copy| copy.rank <= own.rank);
         let has_ended_in_doubt = is_latest && history.endings_of(&own).all(is_ending_in_doubt);
         let is_only_copy = copies.iter().filter(|copy| copy.rank == own.rank).count() == 1;
-        sessions.into_iter().for_each(|statement| self.learn_derived(statement));
+        for statement in sessions {
+            self.learn_derived(statement);
+        }
         match winner {
             None if has_ended_in_doubt => CopyDuty::Withhold,
             None => CopyDuty::Withdraw,
@@ -178,14 +181,20 @@ impl AgentLedger {
         if history.copies.iter().any(is_useless) {
             self.ledger.copies.edit(id, |copies| copies.retain(|copy| !is_useless(copy)));
         }
-        ended.into_iter().for_each(|rank| self.note_seen(rank));
-        derived.into_iter().for_each(|statement| self.learn_derived(statement));
+        for rank in ended {
+            self.note_seen(rank);
+        }
+        for statement in derived {
+            self.learn_derived(statement);
+        }
     }
 
     /// Ends the operator's changes of a copy that is withheld, so that the next registration of its id has none.
     pub(crate) fn end_changes_of(&mut self, id: &SharedId) {
         let ends: Vec<_> = self.ledger.history(id).changes().filter_map(RankedStatement::end_of_change).collect();
-        ends.into_iter().for_each(|end| self.state(end));
+        for end in ends {
+            self.state(end);
+        }
     }
 }
 

@@ -14,8 +14,10 @@ const CLOCK_JUMP_MIN: Duration = Duration::from_secs(2);
 impl AgentLedger {
     pub(crate) fn review_statement(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.ledger.store.at(slot) else { return };
-        let (now, statement) = (self.ledger.clock.now(), &kept.statement);
-        let (retention, time_us) = (statement.retention, statement.rank.time_us);
+        let now = self.ledger.clock.now();
+        let statement = &kept.statement;
+        let retention = statement.retention;
+        let time_us = statement.rank.time_us;
         if self.ledger.applies_to_a_copy(statement) {
             self.ledger.store.prolong(slot, now + self.ledger.bounds.kept(retention));
         } else if now >= kept.needed_until {
@@ -35,7 +37,8 @@ impl AgentLedger {
     /// The keepers publish all statements. Another agent publishes one only until the keepers have it.
     pub(crate) fn choose_publication(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.ledger.store.at(slot) else { return };
-        let (now, listings) = (self.ledger.clock.now(), self.ledger.others.listings(kept.digest));
+        let now = self.ledger.clock.now();
+        let listings = self.ledger.others.listings(kept.digest);
         let is_published = self.publishing.has(slot);
         let has_waited = now >= kept.learned_at + KEEPERS_FIRST;
         let is_its_turn = match kept.learned_from {

@@ -69,7 +69,9 @@ impl OwnPages {
             self.archive(waiting);
         } else if !waiting.is_empty() {
             let number = self.next_in_ring();
-            waiting.into_iter().for_each(|(slot, units)| self.place(number, slot, units));
+            for (slot, units) in waiting {
+                self.place(number, slot, units);
+            }
         }
         self.shrunk.retain(|number| !self.grown.contains(number));
         std::mem::take(&mut self.grown).into_iter().rev().collect()

@@ -63,7 +63,8 @@ impl AgentLedger {
         }
         let mut pages = Vec::new();
         if self.publishing.published_clock_us.is_none() {
-            let (clock_us, horizons_us) = (self.ledger.clock.time_us(), self.horizons.latest_us);
+            let clock_us = self.ledger.clock.time_us();
+            let horizons_us = self.horizons.latest_us;
             let header = LedgerHeader { clock_us, horizons_us, has_disk: self.has_disk };
             self.publishing.published_clock_us = Some(clock_us);
             let contact = Some(self.contact.own.clone());

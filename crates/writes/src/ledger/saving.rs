@@ -90,9 +90,12 @@ impl AgentLedger {
     /// Takes in the content of the journal, once.
     pub(super) fn restore_statements(&mut self, mut saved: Vec<SavedStatement>) {
         let clock = saved.iter().find_map(|entry| entry.clock);
-        clock.into_iter().for_each(|clock| self.restore_clock(clock));
+        if let Some(clock) = clock {
+            self.restore_clock(clock);
+        }
         if let Some(SavedContact { own, recent }) = saved.iter_mut().find_map(|entry| entry.contact.take()) {
-            (self.contact.own, self.contact.recent[0]) = (own, recent);
+            self.contact.own = own;
+            self.contact.recent[0] = recent;
             self.doubts.has_saved_contact = true;
         }
         let joined_with: Vec<_> = self.ledger.store.after(None).map(|kept| kept.statement.slot()).collect();
@@ -103,9 +106,9 @@ impl AgentLedger {
         for entry in saved {
             if let Some(SavedCopy { holder, instance }) = entry.copy.map(|copy| *copy) {
                 self.ledger.remember(holder, &instance);
-                SharedId::of(&instance).into_iter().for_each(|id| {
+                if let Some(id) = SharedId::of(&instance) {
                     self.entries.note_known(id, Some(Arc::new(instance.clone()).into()));
-                });
+                }
             }
             let Some(statement) = entry.statement else { continue };
             let kept_since_us = entry.kept_since_us.unwrap_or(statement.rank.time_us);
@@ -127,7 +130,9 @@ impl AgentLedger {
         self.ledger.observe(with_lead_us.unwrap_or(0).clamp(clock.time_us, latest_us));
         self.role().note_informed(clock.informed_until_us);
         self.doubts.knew_until_us = Some(clock.horizons_us.map(|horizon| horizon.max(clock.informed_until_us)));
-        Retention::BOTH.into_iter().for_each(|one| self.role().raise_horizon(one, clock.horizons_us[one as usize]));
+        for one in Retention::BOTH {
+            self.role().raise_horizon(one, clock.horizons_us[one as usize]);
+        }
     }
 
     /// Takes in a copy from the data directory, as it would be published. It keeps its rank, so it wins over nothing
@@ -149,7 +154,9 @@ impl AgentLedger {
         self.ledger.observe(rank.time_us);
         self.note_registration();
         if let Some(id) = SharedId::of(instance).filter(|_| Retention::of(instance) == Retention::Lasting) {
-            self.contact.returned.iter_mut().for_each(|returned| drop(returned.take(&id)));
+            for returned in &mut self.contact.returned {
+                returned.remove(&id);
+            }
             self.entries.note_known(id, None);
         }
         if let (CopyDuty::Serve(_), Some(id)) = (self.duty(instance), SharedId::of(instance)) {
@@ -162,7 +169,9 @@ impl AgentLedger {
             unstated.retain(|statement| {
                 self.ledger.store.at(&statement.slot()).is_none_or(|kept| is_outdated(&kept.statement))
             });
-            unstated.into_iter().for_each(|statement| self.role().learn(statement, LearnedFrom::Disk, Duration::ZERO));
+            for statement in unstated {
+                self.role().learn(statement, LearnedFrom::Disk, Duration::ZERO);
+            }
         }
         let duty = self.duty(instance);
         if let Some(id) = SharedId::of(instance).filter(|_| !matches!(duty, CopyDuty::Serve(_))) {

@@ -111,9 +111,12 @@ impl AgentLedger {
     /// # Errors
     /// It is not known, or there are too many.
     pub(crate) fn renew_session(&mut self, key: SessionKey) -> Result<SessionRenewal, SessionRefusal> {
-        let (ttl, at) = (self.session_ttl(key).ok_or(SessionRefusal::Unknown)?, self.ledger.clock.now());
+        let ttl = self.session_ttl(key).ok_or(SessionRefusal::Unknown)?;
+        let at = self.ledger.clock.now();
         let session = self.local_session(key, ttl)?;
-        (session.ttl, session.renewed_at, session.has_moved) = (ttl, Some(at), false);
+        session.ttl = ttl;
+        session.renewed_at = Some(at);
+        session.has_moved = false;
         let mut renewal = SessionRenewal { ttl, at, held: Vec::new(), moving: Vec::new() };
         for id in self.ledger.copies.ids_of_session(key) {
             let Some(current) = self.ledger.current(id).filter(|copy| copy.session() == Some(key)) else { continue };

@@ -41,14 +41,14 @@ fn run(ledgers: &mut [AgentLedger], span: Duration) {
             let at = ledger.clock.now().since(Time::ZERO) + span / 20;
             set_clocks(&mut ledger.ledger, at);
             ledger.role().follow(&mut Vec::new());
-            let (owner, pages) = (ledger.me, ledger.take_due_pages());
+            let owner = ledger.me;
+            let pages = ledger.take_due_pages();
             for page in pages {
                 let bytes = encode_statement(&Statement::Page(page)).expect("a page fits into a record");
                 let Ok(Statement::Page(page)) = decode_statement(&bytes) else { panic!("it reads back") };
-                ledgers
-                    .iter_mut()
-                    .filter(|other| other.me != owner)
-                    .for_each(|other| other.role().read_page(owner, page.clone()));
+                for other in ledgers.iter_mut().filter(|other| other.me != owner) {
+                    other.role().read_page(owner, page.clone());
+                }
             }
         }
     }
@@ -138,9 +138,12 @@ fn a_start_doubts_a_lease_or_what_0_1_3_has_saved_only_if_a_removal_was_forgotte
         run(&mut all, Duration::from_secs(1));
         let mut disk = saved(&mut all[0]);
         disk.retain(|entry| entry.key() != "contact");
-        (0..PAGES_MAX)
-            .for_each(|number| all[1].role().read_page(NodeId(1), LedgerPage { number, ..LedgerPage::default() }));
-        forgotten.into_iter().for_each(|retention| remove(&mut all[1], "web/missed", retention));
+        for number in 0..PAGES_MAX {
+            all[1].role().read_page(NodeId(1), LedgerPage { number, ..LedgerPage::default() });
+        }
+        if let Some(retention) = forgotten {
+            remove(&mut all[1], "web/missed", retention);
+        }
         run(&mut all[1..], 2 * LASTING_KEPT);
         all[0] = started(1, 2 * LASTING_KEPT, disk);
         run(&mut all, Duration::from_secs(1));
@@ -161,7 +164,9 @@ fn an_entry_that_was_removed_before_its_holder_restored_it_is_not_counted() {
 
 /// Lets periods pass in which the ledgers are in touch. Only short steps count for that.
 fn catch_up(ledgers: &mut [AgentLedger]) {
-    (0..4).for_each(|_| run(ledgers, LedgerBounds::default().caught_up_after));
+    for _ in 0..4 {
+        run(ledgers, LedgerBounds::default().caught_up_after);
+    }
 }
 
 #[test]
@@ -203,7 +208,9 @@ fn an_entry_that_a_lease_has_replaced_does_not_return_with_an_agent_that_has_sav
 
 #[test]
 fn the_lead_of_a_clock_that_was_ahead_goes_on_while_the_agent_is_stopped() {
-    let (mut before, year_us, day) = (agent(1), 365 * 86_400_000_000, Duration::from_secs(86_400));
+    let mut before = agent(1);
+    let year_us = 365 * 86_400_000_000;
+    let day = Duration::from_secs(86_400);
     before.ledger.observe(BEGIN_US + year_us);
     before.follow_lead();
     assert_eq!(started(1, day, saved(&mut before)).clock.lead_us(), year_us);
@@ -306,7 +313,9 @@ fn at_the_limits_the_oldest_removals_go_and_nothing_is_refused() {
     for number in 0..REMOVALS_MAX + 1_000 {
         let lasting = key(&format!("Lasting/{number}"), 0);
         see(&mut all[0], NodeId(2), &lasting);
-        Retention::BOTH.into_iter().for_each(|one| remove(&mut all[0], &format!("{one:?}/{number}"), one));
+        for one in Retention::BOTH {
+            remove(&mut all[0], &format!("{one:?}/{number}"), one);
+        }
         lose(&mut all[0], NodeId(2), &lasting, GoneReason::Withdrawn);
     }
     run(&mut all, Duration::from_secs(1));
@@ -322,7 +331,9 @@ fn at_the_limits_the_oldest_removals_go_and_nothing_is_refused() {
 #[test]
 fn deletions_of_unknown_keys_cause_no_refusal_and_no_doubt() {
     let mut ledger = agent(1);
-    (0..=REMOVALS_MAX).for_each(|number| remove(&mut ledger, &format!("web/{number}"), Retention::Lasting));
+    for number in 0..=REMOVALS_MAX {
+        remove(&mut ledger, &format!("web/{number}"), Retention::Lasting);
+    }
     assert_eq!((ledger.register(&mut key("web/new", 0)), ledger.horizons.latest_us), (Ok(()), [0, 0]));
 }
 
@@ -365,7 +376,8 @@ fn a_change_that_was_taken_back_after_a_rollback_does_not_return() {
     let mut before = agent(1);
     let copy = registered(&mut before, "web/1", 0);
     before.change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
-    let (disk, unchanged) = (saved(&mut before), CopyDuty::Serve(OperatorChanges::default()));
+    let disk = saved(&mut before);
+    let unchanged = CopyDuty::Serve(OperatorChanges::default());
     assert_ne!(started(1, BRIEF_KEPT, disk.clone()).restore(&copy), unchanged);
     assert_eq!(started(1, BRIEF_KEPT, disk).restore_from_earlier_release(&copy), unchanged);
 }
@@ -382,7 +394,8 @@ fn the_end_of_an_old_registration_is_kept_for_its_whole_time_over_a_restart() {
 
 #[test]
 fn a_timed_maintenance_keeps_its_length_when_a_fast_clock_joins() {
-    let (minute, mut first) = (Duration::from_secs(60), agent(1));
+    let minute = Duration::from_secs(60);
+    let mut first = agent(1);
     let copy = registered(&mut first, "web/1", 0);
     let half_an_hour = Maintenance { reason: "disk".into(), until_ms: Some(BEGIN_US / 1_000 + 1_800_000) };
     first.change(&id("web/1"), FieldChange::Maintenance(Some(half_an_hour)), false).unwrap();
@@ -446,7 +459,7 @@ proptest! {
     ) {
         let result = |order: Vec<usize>| {
             let mut ledger = agent(1);
-            order.into_iter().for_each(|time| arrive(&mut ledger, time, kinds[time]));
+for time in order { arrive(&mut ledger, time, kinds[time]); }
             ledger.current(&id("web/1")).map(|copy| (copy.rank, ledger.changes_for(&copy.instance.unpack())))
         };
         prop_assert_eq!(result(order), result((0..8).collect()));

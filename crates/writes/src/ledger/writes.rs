@@ -58,7 +58,8 @@ impl AgentLedger {
     /// # Errors
     /// See [`WriteRefusal`].
     pub fn register(&mut self, instance: &mut Instance) -> Result<(), WriteRefusal> {
-        let (just_before, rank) = (self.next_rank()?, self.next_rank()?);
+        let just_before = self.next_rank()?;
+        let rank = self.next_rank()?;
         rank.write(instance);
         let id = SharedId::of(instance).ok_or(WriteRefusal::NotRegistered)?;
         self.succeed(&id, instance)?;
@@ -74,7 +75,9 @@ impl AgentLedger {
             let new = KnownCopy::new(self.ledger.me, Arc::new(instance.clone()).into(), instance);
             let copies: Vec<_> = self.ledger.copies.of(&id).iter().cloned().chain([new]).collect();
             let sessions = self.unstated_sessions(&id, &self.ledger.store.history(&id, &copies));
-            sessions.into_iter().for_each(|statement| self.state(statement));
+            for statement in sessions {
+                self.state(statement);
+            }
         }
         Ok(())
     }
@@ -123,13 +126,16 @@ impl AgentLedger {
     pub(crate) fn remove(&mut self, removals: &[Removal], rank: Rank, has_token: bool) -> Result<(), WriteRefusal> {
         self.next_rank()?;
         let checked = removals.iter().map(|removal| {
-            let (removed, statement) = (self.removed_by(removal), self.removal_statement(removal, rank));
+            let removed = self.removed_by(removal);
+            let statement = self.removal_statement(removal, rank);
             let has_token = self.check_rights(&removed, has_token)?;
             let is_precaution =
                 statement.retention == Retention::Lasting && removed.iter().all(|copy| copy.lease.is_some());
             Ok(RankedStatement { has_token, is_precaution, ..statement })
         });
-        checked.collect::<Result<Vec<_>, _>>()?.into_iter().for_each(|statement| self.state(statement));
+        for statement in checked.collect::<Result<Vec<_>, _>>()? {
+            self.state(statement);
+        }
         Ok(())
     }
 
@@ -203,7 +209,8 @@ impl AgentLedger {
     /// Where the changes that a copy has applied differ from the statements, what those would have to say with this
     /// rank. Earlier releases change a copy without a statement.
     pub(crate) fn unstated_changes(&self, id: &SharedId, copy: &Instance, rank: Rank) -> Vec<RankedStatement> {
-        let (applied, stated) = (OperatorChanges::of(copy), self.ledger.changes_for(copy));
+        let applied = OperatorChanges::of(copy);
+        let stated = self.ledger.changes_for(copy);
         let reason = |changes: &OperatorChanges| changes.maintenance.as_ref().map(|one| Arc::clone(&one.reason));
         let weight = applied.weight.filter(|set| set.weight != set.instead_of);
         let differences = [
