@@ -1,6 +1,10 @@
-//! The rules for agents of 0.1.2, which read no statements. They withdraw a copy that a later one replaces, but must be
-//! asked to withdraw one that was removed.
+//! The rules for agents of earlier releases, and for what they have saved.
+//!
+//! This file is about agents of 0.1.2, which read no statements. They withdraw a copy that a later one replaces, but
+//! must be asked to withdraw one that was removed: a *stray* copy.
 
+mod horizons;
+mod rollback;
 mod unranked;
 
 use std::collections::BTreeSet;
@@ -35,6 +39,10 @@ pub(crate) struct OldHolders {
     stray: BTreeSet<SharedId>,
     unranked: unranked::UnrankedEntries,
     pub(crate) has_news: bool,
+    /// The ranks of the operators' changes that were in the journal at the start, until the copies are restored.
+    pub(crate) saved_changes: BTreeSet<Rank>,
+    /// Whether the journal had a version vector. If not, an agent of 0.1.3 or earlier has written it.
+    pub(crate) has_saved_contact: bool,
 }
 
 impl AgentLedger {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::AgentLedger;
 use super::holding::CopyDuty;
-use tidings_core::ledger::{HEADERS_WAIT, KnownCopy, LearnedFrom, RankedStatement, Retention, SharedId};
+use tidings_core::ledger::{HEADERS_WAIT, KnownCopy, Retention};
 use tidings_core::records::Key;
 
 /// What is in doubt since the start.
@@ -17,8 +17,6 @@ use tidings_core::records::Key;
 pub(super) struct StartDoubts {
     /// For each retention, the time up to which the earlier start knew all endings.
     pub(super) knew_until_us: Option<[u64; 2]>,
-    /// Whether the earlier start has saved what it had seen.
-    pub(super) has_saved_contact: bool,
     /// The restored copies that no client has written or renewed since, each with its time.
     pub(super) restored: BTreeMap<Key, u64>,
 }
@@ -43,7 +41,7 @@ impl AgentLedger {
     pub(super) fn duty_after_absence(&mut self, own: &KnownCopy, is_only_copy: bool) -> Option<CopyDuty> {
         self.doubts.restored.get(own.instance.id()).filter(|held_since_ms| **held_since_ms == own.held_since_ms)?;
         if own.lease.is_none() {
-            let is_in_doubt = is_only_copy && own.rank.time_us <= self.missed_of_old_agents_us(Retention::Lasting)?;
+            let is_in_doubt = is_only_copy && self.may_be_removed_at_old_agent(own);
             return is_in_doubt.then_some(CopyDuty::Withhold);
         }
         let is_in_doubt = own.rank.time_us <= self.missed_us(self.horizons.at_start?.0, Retention::Brief)?;
@@ -58,28 +56,8 @@ impl AgentLedger {
         Some(CopyDuty::Withdraw)
     }
 
-    /// Drops another agent's entry from the data directory, if agents of 0.1.3 may have removed it. Returns whether it
-    /// has.
-    pub(crate) fn drop_orphan_in_doubt(&mut self, id: &SharedId, copy: &KnownCopy) -> bool {
-        let missed_us = self.missed_us(self.horizons.at_start_of_old_agents, Retention::Lasting);
-        let is_in_doubt = copy.has_departed() && missed_us.is_some_and(|missed_us| copy.rank.time_us <= missed_us);
-        if is_in_doubt {
-            self.ledger.drop_departed(id);
-        }
-        is_in_doubt
-    }
-
     pub(super) fn review_doubts(&mut self) {
-        let is_only_saved =
-            |learned_from, digest| learned_from == LearnedFrom::Disk && self.others.listings(digest) == 0;
-        let only_saved = self.ledger.store.after(None).filter(|kept| is_only_saved(kept.learned_from, kept.digest));
-        let doubted = only_saved.map(|kept| &kept.statement).filter(|one| {
-            let is_set = one.claim.is_change() && !one.claim.is_end_of_change();
-            is_set && self.missed_of_old_agents_us(one.retention).is_some_and(|missed_us| one.rank.time_us <= missed_us)
-        });
-        for slot in &doubted.map(RankedStatement::slot).collect::<Vec<_>>() {
-            self.role().forget(slot);
-        }
+        self.drop_changes_ended_at_old_agents();
         for key in self.doubts.restored.keys() {
             self.holding.look_at(key, self.ledger.clock.now());
         }
@@ -93,15 +71,8 @@ impl AgentLedger {
         has_doubts.then_some(known[0].min(known[1]))
     }
 
-    fn missed_of_old_agents_us(&self, retention: Retention) -> Option<u64> {
-        match self.doubts.has_saved_contact {
-            true => self.missed_us(self.horizons.at_start_of_old_agents, retention),
-            false => self.missed_us(self.horizons.at_start?.0, retention),
-        }
-    }
-
     /// The horizon among these, if this agent may have missed an ending before it.
-    fn missed_us(&self, horizons_us: [u64; 2], retention: Retention) -> Option<u64> {
+    pub(crate) fn missed_us(&self, horizons_us: [u64; 2], retention: Retention) -> Option<u64> {
         let index = retention as usize;
         let known_us = self.doubts.knew_until_us?[index].max(self.horizons.own_us[index]);
         (horizons_us[index] > known_us).then_some(horizons_us[index])

@@ -62,7 +62,7 @@ impl AgentLedger {
     /// Notes that the agent has read all its own copies, so that it may judge and take on those of others.
     pub(crate) fn end_restore(&mut self) {
         self.entries.is_restored = true;
-        self.saving.saved_changes.clear();
+        self.old_holders.saved_changes.clear();
         self.end_all_that_have_returned();
     }
 

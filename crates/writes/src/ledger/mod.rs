@@ -106,7 +106,7 @@ impl AgentLedger {
         self.others.is_keeper(self.me, self.has_disk)
     }
 
-    fn role(&mut self) -> &mut dyn LedgerRole {
+    pub(crate) fn role(&mut self) -> &mut dyn LedgerRole {
         self
     }
 }

@@ -82,8 +82,6 @@ pub(crate) struct Saving {
     is_contact_saved: bool,
     saved_lead_us: u64,
     has_registered: bool,
-    /// The ranks of the operators' changes that were in the journal at the start, until the copies are restored.
-    pub(super) saved_changes: BTreeSet<Rank>,
 }
 
 impl AgentLedger {
@@ -96,7 +94,7 @@ impl AgentLedger {
         if let Some(SavedContact { own, recent }) = saved.iter_mut().find_map(|entry| entry.contact.take()) {
             self.contact.own = own;
             self.contact.recent[0] = recent;
-            self.doubts.has_saved_contact = true;
+            self.old_holders.has_saved_contact = true;
         }
         let joined_with: Vec<_> = self.ledger.store.after(None).map(|kept| kept.statement.slot()).collect();
         for slot in &joined_with {
@@ -115,7 +113,7 @@ impl AgentLedger {
             // The time without this agent does not count. All agents may have been stopped.
             let age_us = clock.map_or(0, |clock| clock.time_us.saturating_sub(kept_since_us));
             self.note_unsaved(&statement.slot());
-            self.saving.saved_changes.extend(statement.claim.is_change().then_some(statement.rank));
+            self.old_holders.saved_changes.extend(statement.claim.is_change().then_some(statement.rank));
             self.role().learn(statement, LearnedFrom::Disk, Duration::from_micros(age_us));
         }
         self.review_doubts();
@@ -142,14 +140,7 @@ impl AgentLedger {
         self.restore_with_changes(instance, false)
     }
 
-    /// Like [`restore`](Self::restore), for a copy that an earlier release has saved. A journal of statements is then
-    /// from before a rollback: the copy has later changes, and the agent was not away for as long as the journal says.
-    pub(crate) fn restore_from_earlier_release(&mut self, instance: &Instance) -> CopyDuty {
-        self.restore_with_changes(instance, true)
-    }
-
-    /// States the changes that were saved only with the copy.
-    fn restore_with_changes(&mut self, instance: &Instance, is_journal_outdated: bool) -> CopyDuty {
+    pub(crate) fn restore_with_changes(&mut self, instance: &Instance, is_journal_outdated: bool) -> CopyDuty {
         let rank = Rank::of(instance);
         self.ledger.observe(rank.time_us);
         self.note_registration();
@@ -160,18 +151,7 @@ impl AgentLedger {
             self.entries.note_known(id, None);
         }
         if let (CopyDuty::Serve(_), Some(id)) = (self.duty(instance), SharedId::of(instance)) {
-            let is_outdated = |statement: &RankedStatement| {
-                is_journal_outdated && self.saving.saved_changes.contains(&statement.rank)
-            };
-            let outdated = self.ledger.store.about(id.clone()).filter(|one| is_outdated(one));
-            let rank = outdated.map(|one| one.rank).fold(rank, Rank::max);
-            let mut unstated = self.unstated_changes(&id, instance, rank.edited());
-            unstated.retain(|statement| {
-                self.ledger.store.at(&statement.slot()).is_none_or(|kept| is_outdated(&kept.statement))
-            });
-            for statement in unstated {
-                self.role().learn(statement, LearnedFrom::Disk, Duration::ZERO);
-            }
+            self.state_saved_changes(&id, instance, is_journal_outdated);
         }
         let duty = self.duty(instance);
         if let Some(id) = SharedId::of(instance).filter(|_| !matches!(duty, CopyDuty::Serve(_))) {

@@ -206,25 +206,6 @@ impl AgentLedger {
         Ok(has_token || copies.iter().any(|copy| copy.is_guarded))
     }
 
-    /// Where the changes that a copy has applied differ from the statements, what those would have to say with this
-    /// rank. Earlier releases change a copy without a statement.
-    pub(crate) fn unstated_changes(&self, id: &SharedId, copy: &Instance, rank: Rank) -> Vec<RankedStatement> {
-        let applied = OperatorChanges::of(copy);
-        let stated = self.ledger.changes_for(copy);
-        let reason = |changes: &OperatorChanges| changes.maintenance.as_ref().map(|one| Arc::clone(&one.reason));
-        let weight = applied.weight.filter(|set| set.weight != set.instead_of);
-        let differences = [
-            (!stated.has_weight_of(&applied)).then_some(Claim::Weight(weight)),
-            (reason(&applied) != reason(&stated)).then(|| self.maintenance_claim(applied.maintenance.as_ref(), rank)),
-            stated.overridden_status(copy).map(|_| Claim::Override(applied.status)),
-        ];
-        differences
-            .into_iter()
-            .flatten()
-            .map(|claim| RankedStatement::new(id, rank, Retention::of(copy), claim))
-            .collect()
-    }
-
     fn removal_statement(&self, removal: &Removal, rank: Rank) -> RankedStatement {
         match removal {
             Removal::Prefix(prefix) => RankedStatement::new(prefix, rank, Retention::Lasting, Claim::PrefixRemoved),
@@ -273,7 +254,7 @@ impl AgentLedger {
         }
     }
 
-    fn maintenance_claim(&self, maintenance: Option<&Maintenance>, rank: Rank) -> Claim {
+    pub(crate) fn maintenance_claim(&self, maintenance: Option<&Maintenance>, rank: Rank) -> Claim {
         let age_ms = self.ledger.clock.time_us().saturating_sub(rank.time_us) / 1_000;
         Claim::Maintenance(maintenance.map(|one| StatedMaintenance {
             reason: Arc::clone(&one.reason),
