@@ -48,7 +48,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         });
         <dyn LedgerRole>::follow(&mut ledger, &mut report.into_iter().collect());
         if let Some((_, instance)) = copy {
-            let _ = (ledger.duty(&instance), ledger.changes_for(&instance).are_applied_to(&instance));
+            let _ = (ledger.reconcile(&instance), ledger.changes_for(&instance).are_applied_to(&instance));
         }
         ledger.take_due_pages();
         for saved in ledger.take_unsaved().into_iter().filter_map(|(_, saved)| saved) {

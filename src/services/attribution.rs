@@ -5,7 +5,7 @@ use super::SERVICES_LOG;
 use super::requester::Requester;
 use super::running::LocalServicesInner;
 use tidings::driver::operator::{AskingClient, NotedChange};
-use tidings_core::ledger::KnownCopy;
+use tidings_core::ledger::Replica;
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_writes::{AgentWrites, WriteTicket};
@@ -40,18 +40,18 @@ impl LocalServicesInner {
         self.registry.seam().note_change(change, other_owner.as_deref(), client.token_name.as_deref());
     }
 
-    /// Notes a statement about these copies, and tells their holders. The client does not wait for the holders.
-    pub(super) fn note_statement(&self, copies: &[KnownCopy], what: &str) {
+    /// Notes a statement about these replicas, and tells their holders. The client does not wait for the holders.
+    pub(super) fn note_statement(&self, replicas: &[Replica], what: &str) {
         let is_known =
             |client: &Requester| client.token_name.is_some() || self.registry.seam().identity_state().is_some();
         let Some(Requester { token_name, .. }) = Requester::current().filter(is_known) else { return };
         let mut to_tell = Vec::new();
         // A running holder that reads no statements was asked for the change, and that is noted already.
-        for copy in copies.iter().filter(|copy| copy.is_holder_bound || !copy.is_answered_for()) {
-            let change = NotedChange::of(&copy.instance.unpack(), what.to_owned());
-            self.note(copy.holder, &change);
-            if copy.holder != self.registry.id() && copy.is_answered_for() {
-                to_tell.push((copy.holder, change));
+        for replica in replicas.iter().filter(|replica| replica.holder_reads_statements || !replica.has_live_holder()) {
+            let change = NotedChange::of(&replica.instance.unpack(), what.to_owned());
+            self.note(replica.holder, &change);
+            if replica.holder != self.registry.id() && replica.has_live_holder() {
+                to_tell.push((replica.holder, change));
             }
         }
         let client = AskingClient { token_name, ..self.own_asker().has_token.into() };

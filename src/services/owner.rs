@@ -126,7 +126,7 @@ impl LocalServices {
     ) -> Result<(), LocalServiceError> {
         let what = InstanceChange::from(change.clone()).in_words();
         let make = |writes: &mut AgentWrites| {
-            if writes.shared_copy(id).is_some() {
+            if writes.shared_replica(id).is_some() {
                 self.shared.check_right_to_change()?;
             }
             Ok((writes.set(id, change, rights)?, ()))
@@ -187,12 +187,12 @@ impl LocalServices {
             InstanceChange::WithdrawCopy(which) => {
                 let record = Some(record()?).filter(|record| which.applies_to(record));
                 let record = record.ok_or_else(|| LocalServiceError::unknown(id))?;
-                self.shared.write(|writes| writes.withdraw_copy(&record, which, rights)).await?;
+                self.shared.write(|writes| writes.withdraw_replica(&record, which, rights)).await?;
                 return Ok(ChangedInstance::withdrawn(record, None));
             }
             InstanceChange::Drain(timeout) => {
                 let record = record()?;
-                let drained = self.drain_up_to(id, timeout, RemovalReach::ThisCopy, rights.clone()).await?;
+                let drained = self.drain_up_to(id, timeout, RemovalReach::ThisReplica, rights.clone()).await?;
                 return Ok(ChangedInstance::withdrawn(record, Some(drained)));
             }
             InstanceChange::Deregister => {

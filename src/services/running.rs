@@ -228,7 +228,7 @@ impl RunningWrites {
         signals.output_revision.store(writes.output_revision(), Ordering::Relaxed);
         signals.revision.send_if_modified(|told| std::mem::replace(told, writes.revision()) != *told);
         signals.changed_services.tell(writes.take_changed_services());
-        if writes.ledger_mut().take_news_of_strays() {
+        if writes.ledger_mut().take_strays_changed() {
             signals.strays.notify_one();
         }
         for (ticket, answer) in writes.take_answers() {

@@ -14,7 +14,7 @@ use super::shared::unless_only_unsaved;
 use super::{Lease, LocalServiceError, LocalServices, Origin};
 use crate::checks::CheckOutcome;
 use crate::compat::holders;
-use tidings_core::ledger::{IdSpace, KnownCopy, NamedLease, SessionKey};
+use tidings_core::ledger::{IdSpace, NamedLease, Replica, SessionKey};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
 use tidings_writes::lease_check_id;
@@ -155,12 +155,12 @@ impl Sessions {
 
     /// The ids of a session's instances, at all agents.
     pub(crate) fn instance_ids(&self, id: SessionId) -> Vec<Key> {
-        self.copies(id).iter().map(|copy| copy.instance.id().clone()).collect()
+        self.replicas(id).iter().map(|replica| replica.instance.id().clone()).collect()
     }
 
     /// Whether a session has an instance at any agent.
     pub(crate) fn has_instances(&self, id: SessionId) -> bool {
-        self.with(id, |ledger, key| ledger.session_copies(key).next().is_some())
+        self.with(id, |ledger, key| ledger.session_replicas(key).next().is_some())
     }
 
     /// Registers an instance in the session that it names. A session of another agent is opened here too.
@@ -181,7 +181,7 @@ impl Sessions {
     /// A client may use a session only if it may write all its instances.
     fn check_access(&self, id: SessionId) -> Result<(), LocalServiceError> {
         let rights = rights_of_token();
-        if rights.limit.is_some() { rights.require_copies(&self.copies(id)) } else { Ok(()) }
+        if rights.limit.is_some() { rights.require_replicas(&self.replicas(id)) } else { Ok(()) }
     }
 
     /// Starts the time of a session anew, and takes over the instances that it has at other agents, or had at one that
@@ -221,16 +221,16 @@ impl Sessions {
     /// session goes on.
     pub(crate) async fn close(&self, id: SessionId, asker: Asker) -> Result<(), SessionError> {
         let rights = &self.services.shared.rights_of(asker);
-        let copies = self.copies(id);
-        rights.require_copies(&copies)?;
-        if !copies.is_empty() {
+        let replicas = self.replicas(id);
+        rights.require_replicas(&replicas)?;
+        if !replicas.is_empty() {
             self.services.shared.check_right_to_change()?;
         }
-        holders::ask_to_close(&self.services, &copies, asker).await?;
+        holders::ask_to_close(&self.services, &replicas, asker).await?;
         let shared = &self.services.shared;
         let (pending, ()) =
             shared.begin(|writes| writes.close_session(self.key(id), rights).map(|ticket| (ticket, ())))?;
-        shared.note_statement(&copies, "had its lease revoked");
+        shared.note_statement(&replicas, "had its lease revoked");
         Ok(shared.answer(pending).await.or_else(unless_only_unsaved)?)
     }
 
@@ -254,8 +254,8 @@ impl Sessions {
         Ok(lease.ttl)
     }
 
-    fn copies(&self, id: SessionId) -> Vec<KnownCopy> {
-        self.with(id, |ledger, key| ledger.session_copies(key).cloned().collect())
+    fn replicas(&self, id: SessionId) -> Vec<Replica> {
+        self.with(id, |ledger, key| ledger.session_replicas(key).cloned().collect())
     }
 
     const fn lease(&self, ttl: Duration) -> Lease {

@@ -13,7 +13,7 @@ use super::{LocalServiceError, LocalServices, Origin};
 use crate::checks::Check;
 use crate::compat::holders;
 use tidings::driver::operator::ChangedInstance;
-use tidings_core::ledger::{KnownCopy, Rank, SharedId};
+use tidings_core::ledger::{Rank, Replica, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::own::FieldChange;
 use tidings_core::records::{Instance, Key};
@@ -21,13 +21,13 @@ use tidings_writes::ledger::{GOSSIP_WAIT, Removal};
 use tidings_writes::{AgentWrites, removal_of};
 
 impl LocalServices {
-    /// The copy of an id that counts, also if its holder is stopped; `None` if the id is not registered.
-    pub(crate) fn current(&self, id: &SharedId) -> Option<KnownCopy> {
+    /// The replica of an id that counts, also if its holder is stopped; `None` if the id is not registered.
+    pub(crate) fn current(&self, id: &SharedId) -> Option<Replica> {
         self.shared.with(|writes| writes.ledger().current(id).cloned())
     }
 
-    /// The copies that count of all ids with this prefix.
-    pub(crate) fn current_with_prefix(&self, prefix: &SharedId) -> Vec<KnownCopy> {
+    /// The replicas that count of all ids with this prefix.
+    pub(crate) fn current_with_prefix(&self, prefix: &SharedId) -> Vec<Replica> {
         self.shared.with(|writes| writes.ledger().current_with_prefix(prefix))
     }
 
@@ -65,21 +65,23 @@ impl LocalServices {
         self.shared.answer(begun?.0).await
     }
 
-    /// Deletes ids at all agents, whether this agent sees a copy or not. A token for single services deletes only the
-    /// copies that this agent sees, because an id does not say which service it has.
+    /// Deletes ids at all agents, whether this agent sees a replica or not. A token for single services deletes only
+    /// the replicas that this agent sees, because an id does not say which service it has.
     ///
     /// # Errors
     /// This agent takes no writes now, or a holder forbids it.
     pub(crate) async fn remove(&self, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
         let rank = self.shared.with(AgentWrites::next_rank)?;
         let removals = match Requester::limited() {
-            Some(_) => self.removed_by(&removals).iter().flat_map(|copy| removal_of(&copy.instance.unpack())).collect(),
+            Some(_) => {
+                self.removed_by(&removals).iter().flat_map(|replica| removal_of(&replica.instance.unpack())).collect()
+            }
             None => removals,
         };
         self.remove_up_to(rank, removals, asker).await
     }
 
-    /// Deletes ids that only instances of `service` can have, whether this agent sees a copy or not.
+    /// Deletes ids that only instances of `service` can have, whether this agent sees a replica or not.
     pub(crate) async fn remove_of_service(
         &self,
         service: &str,
@@ -96,23 +98,25 @@ impl LocalServices {
         self.remove_of_service(&instance.service, removal_of(instance), asker).await
     }
 
-    /// Makes an operator's change of the instance whose copy this is.
+    /// Makes an operator's change of the instance whose replica this is.
     pub(crate) async fn change_shared(
         &self,
-        copy: &KnownCopy,
+        replica: &Replica,
         change: InstanceChange,
         asker: Asker,
     ) -> Result<ChangedInstance, ChangeError> {
-        let instance = Arc::unwrap_or_clone(copy.instance.unpack());
+        let instance = Arc::unwrap_or_clone(replica.instance.unpack());
         require_service(&instance.service)?;
         let change = match change {
-            InstanceChange::Deregister | InstanceChange::Drain(_) => return self.take_out(copy, change, asker).await,
-            InstanceChange::Field(change) if copy.is_holder_bound => change,
-            // Only the holder can edit its copy, and one of an earlier release reads no statements.
-            _ if copy.has_departed() => {
+            InstanceChange::Deregister | InstanceChange::Drain(_) => {
+                return self.take_out(replica, change, asker).await;
+            }
+            InstanceChange::Field(change) if replica.holder_reads_statements => change,
+            // Only the holder can edit its replica, and one of an earlier release reads no statements.
+            _ if replica.has_departed() => {
                 return Err(LocalServiceError::HolderAway { name: instance.id.to_string() }.into());
             }
-            change => return self.change_at(copy.holder, &instance.id, change, asker).await,
+            change => return self.change_at(replica.holder, &instance.id, change, asker).await,
         };
         Ok(ChangedInstance::published(self.state_change(instance, change, asker).await?))
     }
@@ -129,27 +133,30 @@ impl LocalServices {
         self.shared.check_right_to_change()?;
         let (id, what) = (SharedId::of(&instance), InstanceChange::from(change.clone()).in_words());
         let current = |writes: &AgentWrites| writes.ledger().current(id.as_ref()?).cloned();
-        let (pending, copy) = self
+        let (pending, replica) = self
             .shared
             .begin(|writes| writes.state_change(&instance, change, rights).map(|ticket| (ticket, current(writes))))?;
-        self.shared.note_statement(copy.as_slice(), &what);
+        self.shared.note_statement(replica.as_slice(), &what);
         self.shared.answer(pending).await?;
-        Ok(self.shared.with(|writes| current(writes).map(|copy| writes.ledger().as_shown(&copy))).unwrap_or(instance))
+        Ok(self
+            .shared
+            .with(|writes| current(writes).map(|replica| writes.ledger().as_shown(&replica)))
+            .unwrap_or(instance))
     }
 
     /// Deletes an id. For a drain, a holder that answers first tells all members.
     async fn take_out(
         &self,
-        copy: &KnownCopy,
+        replica: &Replica,
         change: InstanceChange,
         asker: Asker,
     ) -> Result<ChangedInstance, ChangeError> {
-        let instance = Arc::unwrap_or_clone(copy.instance.unpack());
+        let instance = Arc::unwrap_or_clone(replica.instance.unpack());
         let rank = self.shared.with(AgentWrites::next_rank)?;
         let removals = removal_of(&instance);
         let mut drained = None;
-        if matches!(change, InstanceChange::Drain(_)) && copy.is_answered_for() {
-            match self.change_at(copy.holder, &instance.id, change, asker).await {
+        if matches!(change, InstanceChange::Drain(_)) && replica.has_live_holder() {
+            match self.change_at(replica.holder, &instance.id, change, asker).await {
                 Err(error) if error.is_forbidden() => return Err(error),
                 answer => drained = answer.ok(),
             }
@@ -161,19 +168,19 @@ impl LocalServices {
     async fn remove_up_to(&self, rank: Rank, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
         let rights = &self.shared.rights_of(asker);
         self.shared.check_right_to_change()?;
-        let mut copies = self.removed_by(&removals);
-        copies.retain(|copy| copy.rank <= rank);
-        rights.require_copies(&copies)?;
-        holders::ask_to_withdraw(self, &copies, asker).await?;
-        let are_leased = !copies.is_empty() && copies.iter().all(|copy| copy.lease.is_some());
+        let mut replicas = self.removed_by(&removals);
+        replicas.retain(|replica| replica.rank <= rank);
+        rights.require_replicas(&replicas)?;
+        holders::ask_to_withdraw(self, &replicas, asker).await?;
+        let are_leased = !replicas.is_empty() && replicas.iter().all(|replica| replica.lease.is_some());
         let (pending, ()) =
             self.shared.begin(|writes| writes.remove(&removals, rank, rights).map(|ticket| (ticket, ())))?;
-        self.shared.note_statement(&copies, &InstanceChange::Deregister.in_words());
+        self.shared.note_statement(&replicas, &InstanceChange::Deregister.in_words());
         let removed = self.shared.answer(pending).await;
         Ok(if are_leased { removed.or_else(unless_only_unsaved) } else { removed }?)
     }
 
-    fn removed_by(&self, removals: &[Removal]) -> Vec<KnownCopy> {
+    fn removed_by(&self, removals: &[Removal]) -> Vec<Replica> {
         self.shared.with(|writes| removals.iter().flat_map(|one| writes.ledger().removed_by(one)).collect())
     }
 }

@@ -1,4 +1,4 @@
-//! What the copy of an instance without a lease carries, so that another agent can take it on.
+//! What the replica of an instance without a lease carries, so that another agent can stand in.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::external_node::ExternalNode;
 use crate::saved::{SavedCheck, SavedInstance};
 use tidings_core::ledger::metadata::OPERATOR_CHANGES;
-use tidings_core::ledger::{IdSpace, KnownCopy};
+use tidings_core::ledger::{IdSpace, Replica};
 use tidings_core::own::OperatorChanges;
 use tidings_core::records::{Instance, InstanceStatus};
 
@@ -36,22 +36,24 @@ impl EntryDefinition {
     }
 
     /// `None` if the holder is of an earlier release, or if the record had no room for the checks.
-    pub(crate) fn of(copy: &KnownCopy) -> Option<Self> {
-        let instance = copy.instance.unpack();
+    pub(crate) fn of(replica: &Replica) -> Option<Self> {
+        let instance = replica.instance.unpack();
         let stated = instance.meta.get(OPERATOR_CHANGES).and_then(|json| serde_json::from_str(json).ok());
-        let implied = || (copy.is_holder_bound && IdSpace::of(&instance) == Some(IdSpace::Etcd)).then(Self::default);
+        let implied =
+            || (replica.holder_reads_statements && IdSpace::of(&instance) == Some(IdSpace::Etcd)).then(Self::default);
         stated.map(|DefinitionField { definition }| definition).or_else(implied)
     }
 
-    /// The registration that this copy was published for.
-    pub(crate) fn into_entry(self, copy: &Instance) -> SavedInstance {
-        let mut instance = copy.clone().with_status(self.status).with_weight(OperatorChanges::registered_weight(copy));
+    /// The registration that this replica was published for.
+    pub(crate) fn into_entry(self, replica: &Instance) -> SavedInstance {
+        let mut instance =
+            replica.clone().with_status(self.status).with_weight(OperatorChanges::registered_weight(replica));
         for mark in [OPERATOR_CHANGES, Instance::FLAPPING, Instance::STALLED] {
             instance.meta.remove(mark);
         }
         SavedInstance {
-            id: copy.id.clone(),
-            external: ExternalNode::of(copy),
+            id: replica.id.clone(),
+            external: ExternalNode::of(replica),
             instance: Some(instance),
             warning_weight: self.warning_weight,
             checks: self.checks,

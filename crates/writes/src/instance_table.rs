@@ -22,19 +22,19 @@ pub(crate) struct InstanceTable {
 
 impl InstanceTable {
     /// Replaces an instance with its checks, or removes it if `entry` is `None`.
-    pub(crate) fn replace(&mut self, id: &Key, entry: Option<RegisteredInstance>) {
+    pub(crate) fn replace(&mut self, id: &Key, registration: Option<RegisteredInstance>) {
         if let Some(before) = self.instances.remove(id) {
             for check in before.checks.keys() {
                 self.owners.remove(check);
                 self.deadlines.set(check, None);
             }
         }
-        if let Some(entry) = entry {
-            self.owners.extend(entry.checks.keys().map(|check| (Arc::clone(check), Some(id.clone()))));
-            for (id, check) in &entry.checks {
+        if let Some(registration) = registration {
+            self.owners.extend(registration.checks.keys().map(|check| (Arc::clone(check), Some(id.clone()))));
+            for (id, check) in &registration.checks {
                 self.deadlines.set(id, check.next_due());
             }
-            self.instances.insert(id.clone(), entry);
+            self.instances.insert(id.clone(), registration);
         }
     }
 
@@ -43,7 +43,7 @@ impl InstanceTable {
     pub(crate) fn insert_check(&mut self, of: Option<&Key>, check: CheckState) {
         let checks = match of {
             None => Some(&mut self.member_checks),
-            Some(of) => self.instances.get_mut(of).map(|entry| &mut entry.checks),
+            Some(of) => self.instances.get_mut(of).map(|registration| &mut registration.checks),
         };
         if let Some(checks) = checks {
             let id = Arc::clone(&check.check.id);
@@ -61,8 +61,8 @@ impl InstanceTable {
         match &owner {
             None => drop(self.member_checks.remove(id)),
             Some(owner) => {
-                if let Some(entry) = self.instances.get_mut(owner) {
-                    entry.checks.remove(id);
+                if let Some(registration) = self.instances.get_mut(owner) {
+                    registration.checks.remove(id);
                 }
             }
         }
@@ -94,7 +94,7 @@ impl InstanceTable {
 
     /// The checks of an instance, or with `None` those of the whole member.
     pub(crate) fn checks_of(&self, of: Option<&Key>) -> Option<&CheckStates> {
-        of.map_or(Some(&self.member_checks), |id| self.instances.get(id).map(|entry| &entry.checks))
+        of.map_or(Some(&self.member_checks), |id| self.instances.get(id).map(|registration| &registration.checks))
     }
 
     /// The owner of each check, by check id: an instance, or `None` for the whole member.
@@ -111,6 +111,6 @@ impl InstanceTable {
 
     /// All checks, of instances and of the member.
     pub(crate) fn checks(&self) -> impl Iterator<Item = &CheckState> {
-        self.instances.values().flat_map(|entry| entry.checks.values()).chain(self.member_checks.values())
+        self.instances.values().flat_map(|registration| registration.checks.values()).chain(self.member_checks.values())
     }
 }

@@ -27,11 +27,11 @@ pub mod saved;
 
 pub use agent::{
     AgentSetup, AgentWrites, CHECKS_MAX, InstanceDrain, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX, MAPPING_GROUP,
-    NumberedCheck, RemovalReach, RenewedSession, SaveBatch, SavedFiles, TAKEN_ON_BELOW, WriteCounts, WriteTicket,
+    NumberedCheck, RemovalReach, RenewedSession, STANDS_IN_BELOW, SaveBatch, SavedFiles, WriteCounts, WriteTicket,
     check_definitions, removal_of,
 };
 pub use check_state::LocalCheck;
-pub use compat::StrayCopy;
+pub use compat::StrayReplica;
 pub use definition::{ExistingInstance, Origin, ServiceDefinition};
 pub use error::{BatchError, LocalServiceError};
 pub use external_node::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode};

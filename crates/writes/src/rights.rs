@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::error::LocalServiceError;
 use tidings_core::identity::{InstancePolicy, matches_pattern};
-use tidings_core::ledger::KnownCopy;
+use tidings_core::ledger::Replica;
 use tidings_core::records::Instance;
 
 /// The rights of one write. The caller collects them beforehand, so the state machine calls nothing to check them.
@@ -40,9 +40,9 @@ impl WriteRights {
         Err(limit.refusal(&format!("write the service {shown:?}; add it there, or use another token")))
     }
 
-    /// Checks that the client may write the services of all of these copies.
-    pub fn require_copies(&self, copies: &[KnownCopy]) -> Result<(), LocalServiceError> {
-        copies.iter().try_for_each(|copy| self.require_service(copy.instance.service()))
+    /// Checks that the client may write the services of all of these replicas.
+    pub fn require_replicas(&self, replicas: &[Replica]) -> Result<(), LocalServiceError> {
+        replicas.iter().try_for_each(|replica| self.require_service(replica.instance.service()))
     }
 
     /// Checks that the client is not limited to some services. `action` completes "may not".

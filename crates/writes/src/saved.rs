@@ -1,7 +1,7 @@
 //! What the data directory holds of the services that clients have registered. After a restart or a crash they are
 //! registered again with their checks.
 //!
-//! An entry is written at every change of its registration or of a check's level, but not at every result. After a
+//! A row is written at every change of its registration or of a check's level, but not at every result. After a
 //! restart a check has its saved level and is run soon. A TTL check gets its whole time again for the next report.
 
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ use tidings_core::ledger::WeightOverride;
 use tidings_core::own::Maintenance;
 use tidings_core::records::{Host, Instance, Key};
 
-/// An entry of the journal: everything saved about one instance, or about the member. It is one entry, so that damage
+/// A row of the journal: everything saved about one instance, or about the member. It is one row, so that damage
 /// to the file never restores an instance without the check or maintenance that keeps calls away from it.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SavedInstance {
@@ -56,7 +56,7 @@ impl JournalEntry for SavedInstance {
 }
 
 impl SavedInstance {
-    /// An empty entry for the member.
+    /// An empty row for the member.
     pub fn member() -> Self {
         let id = Key::member();
         let checks = Vec::new();

@@ -27,7 +27,7 @@ use crate::http::error_response::ErrorResponse;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
 use crate::services::{EXTERNAL_NODE, ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
-use tidings_core::ledger::{KnownCopy, SharedId};
+use tidings_core::ledger::{Replica, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;
@@ -238,7 +238,7 @@ pub(super) async fn deregister(
 fn check_no_other_holder(http: &HttpState, node: &str, check: &str) -> Result<(), ErrorResponse> {
     let prefix = SharedId::prefix_of_node(node, None);
     let on_node = http.services.current_with_prefix(&prefix);
-    if on_node.iter().any(KnownCopy::has_departed)
+    if on_node.iter().any(Replica::has_departed)
         || http.services.with_writes(|writes| writes.ledger().has_unseen(&prefix))
     {
         return Err(LocalServiceError::HolderAway { name: node.to_owned() }.into());

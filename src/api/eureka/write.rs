@@ -20,7 +20,7 @@ use crate::services::owner::InstanceChange;
 use crate::services::requester::require_service;
 use crate::services::{Lease, LocalServiceError};
 use tidings::driver::operator::InstanceEdit;
-use tidings_core::ledger::{IdSpace, KnownCopy, Retention, SharedId};
+use tidings_core::ledger::{IdSpace, Replica, Retention, SharedId};
 use tidings_core::own::FieldChange;
 use tidings_core::records::Instance;
 use tidings_writes::ledger::Removal;
@@ -127,13 +127,13 @@ async fn change_status(
     let details = EurekaDetails::of(&before).unwrap_or_default();
     let status = stated.unwrap_or(details.status);
     // The status that the client states is a part of its registration. So is an override at an agent of 0.1.2.
-    if status != details.status || !copy.is_holder_bound {
+    if status != details.status || !copy.holder_reads_statements {
         let mut after = Instance::clone(&before);
         EurekaDetails { overridden, status, ..details }.write(&mut after);
         let edit = InstanceEdit { status: Some(after.status.clone()), ..difference(&before, after) };
         http.services.change_shared(&copy, InstanceChange::Edit(edit), http.asker()).await?;
     }
-    if copy.is_holder_bound {
+    if copy.holder_reads_statements {
         let change = FieldChange::Override(overridden.known());
         http.services.state_change(Instance::clone(&before), change, http.asker()).await?;
     }
@@ -168,7 +168,7 @@ fn difference(before: &Instance, after: Instance) -> InstanceEdit {
 }
 
 /// The instance that a path names, if a client of Eureka has registered it at any agent.
-async fn named_copy(http: &HttpState, named: &EurekaPath) -> Result<KnownCopy, ErrorResponse> {
+async fn named_copy(http: &HttpState, named: &EurekaPath) -> Result<Replica, ErrorResponse> {
     let in_any_scope = SharedId::prefix_of_name(IdSpace::Eureka, local_id(&named.app, &named.id).as_str());
     if http.services.current_with_prefix(&in_any_scope).is_empty() {
         // The client may have registered at another agent just now.

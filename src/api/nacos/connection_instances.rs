@@ -13,7 +13,7 @@ use super::name::NacosName;
 use crate::http::error_response::ErrorResponse;
 use crate::services::session::{SessionId, SessionTerms};
 use tidings_core::collect::CollectTree as _;
-use tidings_core::ledger::{KnownCopy, Retention, SharedId};
+use tidings_core::ledger::{Replica, Retention, SharedId};
 use tidings_core::membership::Peer;
 use tidings_core::records::{Instance, Key};
 use tidings_writes::ledger::Removal;
@@ -116,7 +116,7 @@ impl ConnectionInstances {
                 continue;
             }
             match SharedId::of(&one.instance).and_then(|id| api.http.services.current(&id)) {
-                Some(other) if other.is_renewed() => one.may_return = true,
+                Some(other) if other.is_served() => one.may_return = true,
                 None if !one.may_return => withdrawn.push(id.clone()),
                 _ => one.may_return = api.register_in_session(one.instance.clone()).await.is_err(),
             }
@@ -144,10 +144,10 @@ impl ConnectionInstances {
 
 /// Whether a leased instance has no client any more: its lease has run out, or its connection has ended with an earlier
 /// start of its agent. As in Nacos, a connection cannot deregister what another client still renews.
-fn has_lost_its_client(api: &NacosApi, copy: &KnownCopy) -> bool {
+fn has_lost_its_client(api: &NacosApi, copy: &Replica) -> bool {
     let Some((lease, session)) = copy.lease.zip(copy.session()) else { return false };
     let members = api.http.reader.members();
     let holder = members.iter().find(|member| member.peer.id == copy.holder);
     let is_restored = holder.is_none_or(|one| one.peer.epoch() & EPOCH_BITS != session.id.cast_unsigned() & EPOCH_BITS);
-    !copy.is_renewed() || (copy.is_holder_bound && lease.ttl == RESTORED_TTL && is_restored)
+    !copy.is_served() || (copy.holder_reads_statements && lease.ttl == RESTORED_TTL && is_restored)
 }

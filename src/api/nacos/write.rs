@@ -105,8 +105,8 @@ impl NacosApi {
         let (services, asker) = (&self.http.services, self.http.asker());
         for (owner, instance) in found {
             let shared = SharedId::of(&instance).and_then(|id| services.current(&id));
-            let takes_override =
-                shared.as_ref().is_some_and(|copy| copy.is_holder_bound) && NacosDetails::of(&instance).is_some();
+            let takes_override = shared.as_ref().is_some_and(|copy| copy.holder_reads_statements)
+                && NacosDetails::of(&instance).is_some();
             for change in changes(&instance, stated, &update, takes_override)? {
                 match &shared {
                     Some(copy) => services.change_shared(copy, change, asker).await?,

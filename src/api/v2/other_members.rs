@@ -15,7 +15,7 @@ use crate::http::query::QueryString;
 use crate::services::owner::InstanceChange;
 use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
 use tidings_core::collect::CollectTree as _;
-use tidings_core::ledger::{CopyPresence, KnownCopy};
+use tidings_core::ledger::{Replica, ReplicaPresence};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::{Instance, Key};
 
@@ -52,7 +52,7 @@ pub(super) async fn change_instance(
             format!("{name} is older than 0.1.4, and cannot change tags or remove metadata; all else is changed");
         return Err(ErrorResponse::new(StatusCode::CONFLICT, text));
     }
-    let done = match (copy.is_some_and(KnownCopy::has_departed), changed.is_withdrawn) {
+    let done = match (copy.is_some_and(Replica::has_departed), changed.is_withdrawn) {
         (true, true) => format!("instance {:?} of a stopped agent is withdrawn", id.as_str()),
         (true, false) => format!("instance {:?} of a stopped agent has this change when it returns", id.as_str()),
         (false, _) => format!("instance {:?} of {name} {}", id.as_str(), outcome(&changed)),
@@ -103,12 +103,12 @@ fn has_read_token(http: &HttpState) -> bool {
 
 /// The one member that has an instance with this id. The last known instances of members that are down or
 /// stopped count only if no other member has the id.
-fn only_owner(http: &HttpState, id: &Key, shared: &[KnownCopy]) -> Result<NodeId, ErrorResponse> {
+fn only_owner(http: &HttpState, id: &Key, shared: &[Replica]) -> Result<NodeId, ErrorResponse> {
     let services = http.reader.services();
     let all = services.iter().flat_map(|service| service.packed()).filter(|one| one.instance.id() == id);
     let (imports, own): (Vec<_>, Vec<_>) = all.partition(|one| one.instance.origin().is_some());
     let own = own.iter().filter(|one| !one.instance.is_shared()).map(|one| (one.member.peer.id, one.is_present));
-    let holders = shared.iter().map(|copy| (copy.holder, copy.presence == CopyPresence::Present));
+    let holders = shared.iter().map(|copy| (copy.holder, copy.presence == ReplicaPresence::Present));
     let (present, lost): (Vec<_>, Vec<_>) = own.chain(holders).partition(|(_, is_present)| *is_present);
     let shown: String = id.as_str().chars().take(64).collect();
     match if present.is_empty() { &lost[..] } else { &present[..] } {

@@ -21,7 +21,7 @@ use crate::services::dubbo_mapping::{MappedName, MappingError};
 use crate::services::requester::require_service;
 use crate::services::session::{SessionError, SessionTerms};
 use tidings::driver::unix_ms;
-use tidings_core::ledger::{IdSpace, KnownCopy, Retention, SharedId};
+use tidings_core::ledger::{IdSpace, Replica, Retention, SharedId};
 use tidings_core::records::Instance;
 use tidings_writes::ledger::Removal;
 
@@ -129,7 +129,7 @@ impl TreeWrite<'_> {
         data: Option<&[u8]>,
     ) -> Result<NodeStat, ErrorCode> {
         // A node whose client is silent may be listed as a last resort. It must not keep a new process out.
-        if self.registered(path).is_some_and(|copy| copy.is_renewed()) && self.api.tree.current().is_listed(path) {
+        if self.registered(path).is_some_and(|copy| copy.is_served()) && self.api.tree.current().is_listed(path) {
             return Err(ErrorCode::NodeExists);
         }
         let now_ms = unix_ms().cast_signed();
@@ -247,7 +247,7 @@ impl TreeWrite<'_> {
     }
 
     /// The instance of a path, even if the tree lacks it because it gets no calls.
-    fn registered(&self, path: &str) -> Option<KnownCopy> {
+    fn registered(&self, path: &str) -> Option<Replica> {
         let in_any_scope = SharedId::prefix_of_name(IdSpace::ZooKeeper, id_for(path).as_str());
         self.api.http.services.current_with_prefix(&in_any_scope).pop()
     }

@@ -5,7 +5,7 @@ use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, Servi
 use tidings_core::effect::Report;
 use tidings_core::journal::{JournalText, JournalWrite};
 use tidings_writes::WriteRights;
-use tidings_writes::ledger::{CopyDuty, SavedStatement};
+use tidings_writes::ledger::{ReplicaAction, SavedStatement};
 
 use crate::other_registries::*;
 use crate::support::members::web;
@@ -231,7 +231,7 @@ async fn a_drain_that_reaches_the_holder_late_ends_no_later_registration() {
     let drain = OperatorChange::Drain { timeout_ms: 100 };
     soon(b.registry.seam().change_at(a.registry.id(), &later.id, drain, false)).await.unwrap();
     a.until_it_holds_nothing().await;
-    assert!(matches!(a.services.with_writes(|writes| writes.ledger_mut().duty(&later)), CopyDuty::Serve(_)));
+    assert!(matches!(a.services.with_writes(|writes| writes.ledger_mut().reconcile(&later)), ReplicaAction::Serve(_)));
 }
 
 #[tokio::test]

@@ -38,7 +38,7 @@ impl Default for LedgerBounds {
 }
 
 impl LedgerBounds {
-    /// How long a statement is kept after it was written, or after it last applied to a copy.
+    /// How long a statement is kept after it was written, or after it last applied to a replica.
     pub const fn kept(&self, retention: Retention) -> Duration {
         match retention {
             Retention::Brief => self.brief_kept,

@@ -1,4 +1,4 @@
-//! The hybrid clock, which gives each write its rank.
+//! The hybrid logical clock, which gives each write its rank.
 
 use crate::membership::NodeId;
 use crate::records::shared::{RANK_TIME_MAX_US, Rank};

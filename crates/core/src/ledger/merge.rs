@@ -1,33 +1,33 @@
-//! The rule of merging: what counts of an id, given its copies and its statements in any order.
+//! The rule of merging: what counts of an id, given its replicas and its statements in any order.
 
-use super::copies::KnownCopy;
+use super::replicas::Replica;
 use crate::records::shared::Rank;
 use crate::records::shared::SessionKey;
 use crate::records::shared::{Claim, RankedStatement};
 
 /// All that is known of one id.
 pub struct IdHistory<'a> {
-    /// The copies, at all agents.
-    pub copies: &'a [KnownCopy],
+    /// The replicas, at all agents.
+    pub replicas: &'a [Replica],
     /// The statements about the id, about its prefixes, and about its sessions.
     pub statements: Vec<&'a RankedStatement>,
 }
 
 impl<'a> IdHistory<'a> {
-    /// The copy that counts: one of the latest registration, unless that has ended. Its end brings no earlier
+    /// The replica that counts: one of the latest registration, unless that has ended. Its end brings no earlier
     /// registration back.
-    pub fn winner(&self) -> Option<&'a KnownCopy> {
-        self.latest().filter(|copy| self.endings_of(copy).next().is_none())
+    pub fn winner(&self) -> Option<&'a Replica> {
+        self.latest().filter(|replica| self.tombstones_of(replica).next().is_none())
     }
 
-    /// The statements that end this copy.
-    pub fn endings_of(&self, copy: &KnownCopy) -> impl Iterator<Item = &'a RankedStatement> {
-        self.statements.iter().copied().filter(move |statement| ends(statement, copy))
+    /// The statements that end this replica.
+    pub fn tombstones_of(&self, replica: &Replica) -> impl Iterator<Item = &'a RankedStatement> {
+        self.statements.iter().copied().filter(move |statement| ends(statement, replica))
     }
 
     /// Whether a statement ends a registration without a session that has this rank.
     pub fn ends_rank(&self, rank: Rank) -> bool {
-        let is_of_id = |claim: &Claim| claim.is_ending() && !matches!(claim, Claim::SessionClosed(_));
+        let is_of_id = |claim: &Claim| claim.is_tombstone() && !matches!(claim, Claim::SessionClosed(_));
         self.statements.iter().any(|one| is_of_id(&one.claim) && rank <= one.rank)
     }
 
@@ -58,9 +58,11 @@ impl<'a> IdHistory<'a> {
         closings.any(|closing| self.stated_session_at(closing.rank).is_some_and(|(rank, _)| rank == stated.rank))
     }
 
-    /// Of the copies of one registration, one whose holder or client is silent says nothing against a renewed one.
-    fn latest(&self) -> Option<&'a KnownCopy> {
-        self.copies.iter().max_by_key(|copy| (copy.rank, !copy.has_departed(), copy.is_renewed(), copy.seniority()))
+    /// Of the replicas of one registration, one whose holder or client is silent says nothing against a renewed one.
+    fn latest(&self) -> Option<&'a Replica> {
+        self.replicas
+            .iter()
+            .max_by_key(|replica| (replica.rank, !replica.has_departed(), replica.is_served(), replica.seniority()))
     }
 
     /// Whether the id was gone after this statement. A session takes along only the ids that were still its own.
@@ -70,24 +72,28 @@ impl<'a> IdHistory<'a> {
             Claim::SessionClosed(session) => self.session_at(statement.rank) == Some(session),
             _ => false,
         };
-        is_meant && self.latest().is_none_or(|copy| copy.rank > statement.rank || has_right(statement, copy))
+        is_meant && self.latest().is_none_or(|replica| replica.rank > statement.rank || has_right(statement, replica))
     }
 
     fn session_at(&self, rank: Rank) -> Option<SessionKey> {
-        let of_copies = self.copies.iter().filter(|copy| copy.rank <= rank).map(|copy| (copy.rank, copy.session()));
-        of_copies.chain(self.stated_session_at(rank)).max()?.1
+        let of_replicas = self
+            .replicas
+            .iter()
+            .filter(|replica| replica.rank <= rank)
+            .map(|replica| (replica.rank, replica.session()));
+        of_replicas.chain(self.stated_session_at(rank)).max()?.1
     }
 }
 
-/// Whether a statement about the id, a prefix or a session of a copy ends that copy.
-pub(super) fn ends(statement: &RankedStatement, copy: &KnownCopy) -> bool {
+/// Whether a statement about the id, a prefix or a session of a replica ends that replica.
+pub(super) fn ends(statement: &RankedStatement, replica: &Replica) -> bool {
     let is_meant = match &statement.claim {
-        Claim::SessionClosed(session) => copy.session() == Some(*session),
-        claim => claim.is_ending(),
+        Claim::SessionClosed(session) => replica.session() == Some(*session),
+        claim => claim.is_tombstone(),
     };
-    is_meant && copy.rank <= statement.rank && has_right(statement, copy)
+    is_meant && replica.rank <= statement.rank && has_right(statement, replica)
 }
 
-const fn has_right(statement: &RankedStatement, copy: &KnownCopy) -> bool {
-    statement.has_token || !copy.is_guarded
+const fn has_right(statement: &RankedStatement, replica: &Replica) -> bool {
+    statement.has_token || !replica.is_guarded
 }

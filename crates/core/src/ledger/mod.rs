@@ -1,23 +1,23 @@
 //! Shared instances: those that clients of etcd, Eureka, Nacos, ZooKeeper and Consul's catalog write at any agent.
 //!
-//! The agent that takes a registration holds a *copy* of it, as a record of its own. Removals and operators' changes
+//! The agent that takes a registration holds a *replica* of it, as a record of its own. Removals and operators' changes
 //! are *statements*, also in records of the agent that took them. Each write has a *rank*, and `merge` decides from
 //! the ranks what counts. So no write waits for another agent. `docs/design/shared-instances.md` has the guarantees.
 //!
 //! Every member has a [`Ledger`] between its node and its view. This is the half that reads:
 //!
-//! - `reading`: the pages of agents; `keeping`, `bounds`: how long a statement is kept
-//! - `showing`: the view gets only the copy that counts
+//! - `reading`: the pages of agents; `retention`, `bounds`: how long a statement is kept
+//! - `showing`: the view gets only the replica that counts
 //!
 //! An agent adds the half that writes, in the crate `tidings-writes`, as its [`LedgerRole`].
 
 mod bounds;
 mod clock;
-mod copies;
-mod keeping;
 mod merge;
 mod other_agents;
 mod reading;
+mod replicas;
+mod retention;
 mod role;
 mod showing;
 mod store;
@@ -26,10 +26,10 @@ use std::time::Duration;
 
 pub use bounds::{CHANGES_MAX, LedgerBounds, REMOVALS_MAX};
 pub use clock::HybridClock;
-pub use copies::{CopyPresence, CopyTable, KnownCopy};
 pub use merge::IdHistory;
 pub use other_agents::{KEEPERS, OtherAgents};
 pub use reading::{HEADERS_WAIT, Horizons};
+pub use replicas::{Replica, ReplicaPresence, ReplicaTable};
 pub use role::LedgerRole;
 pub use store::{KeptStatement, LearnedFrom, StatementClass, StatementStore};
 
@@ -52,8 +52,8 @@ pub struct Ledger {
     pub bounds: LedgerBounds,
     /// The clock that ranks writes.
     pub clock: HybridClock,
-    /// The copies of all agents.
-    pub copies: CopyTable,
+    /// The replicas of all agents.
+    pub replicas: ReplicaTable,
     /// The statements of all agents.
     pub store: StatementStore,
     /// What the other agents publish.
@@ -62,7 +62,7 @@ pub struct Ledger {
     pub horizons: Horizons,
     is_in_use: bool,
     showing: showing::Showing,
-    keeping: keeping::Keeping,
+    gc: retention::GarbageCollection,
 }
 
 /// Where a member stands in its life.
@@ -86,13 +86,13 @@ impl Ledger {
             phase: MemberPhase::Joining,
             bounds: LedgerBounds::default(),
             clock: HybridClock::default(),
-            copies: CopyTable::default(),
+            replicas: ReplicaTable::default(),
             store: StatementStore::default(),
             others: OtherAgents::default(),
             horizons: Horizons::default(),
             is_in_use: false,
             showing: showing::Showing::default(),
-            keeping: keeping::Keeping::default(),
+            gc: retention::GarbageCollection::default(),
         }
     }
 
@@ -118,12 +118,12 @@ impl Ledger {
         self.is_in_use = true;
     }
 
-    /// The copy of an id that counts, also if its holder is stopped; `None` if the id is not registered.
-    pub fn current(&self, id: &SharedId) -> Option<&KnownCopy> {
-        self.history(id).winner().filter(|copy| !copy.is_abandoned(self.clock.now()))
+    /// The replica of an id that counts, also if its holder is stopped; `None` if the id is not registered.
+    pub fn current(&self, id: &SharedId) -> Option<&Replica> {
+        self.history(id).winner().filter(|replica| !replica.is_abandoned(self.clock.now()))
     }
 
-    /// The operator's changes that hold for this copy.
+    /// The operator's changes that hold for this replica.
     pub fn changes_for(&self, instance: &Instance) -> OperatorChanges {
         SharedId::of(instance).map(|id| self.changes_in(&self.history(&id), instance)).unwrap_or_default()
     }
@@ -135,10 +135,10 @@ impl Ledger {
 
     /// All that is known of an id.
     pub fn history(&self, id: &SharedId) -> IdHistory<'_> {
-        self.store.history(id, self.copies.of(id))
+        self.store.history(id, self.replicas.of(id))
     }
 
-    /// The operator's changes that hold for a copy with this history.
+    /// The operator's changes that hold for a replica with this history.
     pub fn changes_in(&self, history: &IdHistory<'_>, instance: &Instance) -> OperatorChanges {
         let mut changes = OperatorChanges::default();
         for statement in history.changes() {
@@ -168,10 +168,10 @@ impl Ledger {
                 let stated = stated.take_while(|one| one.subject.starts_with(&statement.subject));
                 let changed = stated.filter(|one| one.claim.is_change() || one.claim == Claim::HolderAway);
                 let changed = changed.map(|one| &one.subject);
-                self.copies.ids_with_prefix(&statement.subject).chain(changed).cloned().collect()
+                self.replicas.ids_with_prefix(&statement.subject).chain(changed).cloned().collect()
             }
             Claim::SessionClosed(session) => {
-                self.copies.ids_of_session(session).chain(self.store.ids_of_session(session)).cloned().collect()
+                self.replicas.ids_of_session(session).chain(self.store.ids_of_session(session)).cloned().collect()
             }
             _ => vec![statement.subject.clone()],
         }

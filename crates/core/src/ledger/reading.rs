@@ -13,16 +13,17 @@ use crate::wire::statement_digest;
 /// statements that this member has read since.
 pub const HEADERS_WAIT: Duration = Duration::from_secs(10);
 
-/// Up to when endings may be forgotten. Every member notes this, because an agent joins before it reads its disk.
+/// Up to when tombstones may have been garbage-collected. Every member notes this, because an agent joins before it
+/// reads its disk.
 #[derive(Default, Debug)]
 pub struct Horizons {
-    /// For each retention, the time of the latest ending that may no longer be published.
+    /// For each retention, the time of the latest tombstone that may no longer be published.
     pub latest_us: [u64; 2],
     /// The highest horizons of other agents when this member joined, and when the first arrived.
     pub at_start: Option<([u64; 2], Time)>,
     /// The part of that which comes from agents of 0.1.3.
     pub at_start_of_old_agents: [u64; 2],
-    /// For each retention, the time of the latest ending that this member has dropped itself since its start.
+    /// For each retention, the time of the latest tombstone that this member has dropped itself since its start.
     pub own_us: [u64; 2],
     /// The time of the latest statement that this member has found on a page.
     pub informed_until_us: u64,
@@ -32,8 +33,8 @@ impl dyn LedgerRole + '_ {
     /// Takes in a page of another agent. One that is gone arrives empty.
     pub fn read_page(&mut self, owner: NodeId, page: LedgerPage) {
         if page.number == HEADER_PAGE {
-            self.read_header(owner, page.header, page.contact.is_some());
-            return self.after_contact(owner, page.contact);
+            self.read_header(owner, page.header, page.sync.is_some());
+            return self.after_sync_state(owner, page.sync);
         }
         self.ledger().others.set_page(owner, page.number, page.statements.iter().map(statement_digest).collect());
         for statement in page.statements {
@@ -43,14 +44,14 @@ impl dyn LedgerRole + '_ {
         }
     }
 
-    /// Notes that this member no longer keeps the endings up to this time.
+    /// Notes that this member no longer keeps the tombstones up to this time.
     pub fn pass_horizon(&mut self, retention: Retention, time_us: u64) {
         let own_us = &mut self.ledger().horizons.own_us[retention as usize];
         *own_us = time_us.max(*own_us);
         self.raise_horizon(retention, time_us);
     }
 
-    /// Notes that the endings up to this time may no longer be published.
+    /// Notes that the tombstones up to this time may no longer be published.
     pub fn raise_horizon(&mut self, retention: Retention, time_us: u64) {
         let latest_us = &mut self.ledger().horizons.latest_us[retention as usize];
         if time_us > *latest_us {
@@ -67,24 +68,24 @@ impl dyn LedgerRole + '_ {
         }
     }
 
-    fn read_header(&mut self, owner: NodeId, header: Option<LedgerHeader>, has_contact: bool) {
+    fn read_header(&mut self, owner: NodeId, header: Option<LedgerHeader>, has_vector: bool) {
         let others = &mut self.ledger().others;
         let has_come_or_gone = others.is_agent(owner) != header.is_some();
         others.set_agent(owner, header.map(|header| header.has_disk));
         if has_come_or_gone {
             // A new agent needs the present time, and a new keeper must publish the horizons.
             self.pass_on_clock(u64::MAX);
-            self.ledger().review_now();
+            self.ledger().run_gc_soon();
         }
         let Some(header) = header else { return };
         self.ledger().observe(header.clock_us);
-        self.note_horizons_at_start(header.horizons_us, has_contact);
+        self.note_horizons_at_start(header.horizons_us, has_vector);
         for retention in Retention::BOTH {
             self.raise_horizon(retention, header.horizons_us[retention as usize]);
         }
     }
 
-    fn note_horizons_at_start(&mut self, horizons_us: [u64; 2], has_contact: bool) {
+    fn note_horizons_at_start(&mut self, horizons_us: [u64; 2], has_vector: bool) {
         let now = self.ledger().clock.now();
         let Horizons { at_start, at_start_of_old_agents, .. } = &mut self.ledger().horizons;
         let (highest, since) = at_start.get_or_insert(([0; 2], now));
@@ -92,7 +93,7 @@ impl dyn LedgerRole + '_ {
             let raised = [0, 1].map(|index| highest[index].max(horizons_us[index]));
             std::mem::replace(highest, raised) != raised
         };
-        if now < *since + HEADERS_WAIT && (raise(highest) | (!has_contact && raise(at_start_of_old_agents))) {
+        if now < *since + HEADERS_WAIT && (raise(highest) | (!has_vector && raise(at_start_of_old_agents))) {
             self.after_higher_horizon();
         }
     }

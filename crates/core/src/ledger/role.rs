@@ -3,7 +3,7 @@
 use super::Ledger;
 use crate::effect::Report;
 use crate::membership::NodeId;
-use crate::records::shared::{AgentContact, RankedStatement, SharedId, StatementSlot};
+use crate::records::shared::{RankedStatement, SharedId, StatementSlot, SyncState};
 
 /// The owner of a ledger. The ledger itself is a member that only reads; an agent reacts at these points.
 ///
@@ -12,25 +12,25 @@ pub trait LedgerRole {
     /// The ledger.
     fn ledger(&mut self) -> &mut Ledger;
 
-    /// Whether copies are remembered that have vanished with their holder.
-    fn remembers_departed_copies(&self) -> bool {
+    /// Whether replicas are remembered that have vanished with their holder.
+    fn remembers_departed_replicas(&self) -> bool {
         false
     }
 
     /// The node has made these reports, which the ledger reads next.
     fn before_reports(&mut self, _reports: &[Report]) {}
 
-    /// The copies or the statements of an id have changed, and the view is told next.
+    /// The replicas or the statements of an id have changed, and the view is told next.
     fn before_showing(&mut self, _id: &SharedId) {}
 
     /// A statement was stored.
     fn after_learning(&mut self, _slot: &StatementSlot) {}
 
     /// A statement was dropped that bore on these ids. `was_ended` says that it is a change which a removal had ended.
-    fn after_forgetting(&mut self, _statement: &RankedStatement, _was_ended: bool, _ids: &[SharedId]) {}
+    fn after_collection(&mut self, _statement: &RankedStatement, _was_ended: bool, _ids: &[SharedId]) {}
 
     /// Another agent has published what it has seen; `None` if it no longer does.
-    fn after_contact(&mut self, _agent: NodeId, _contact: Option<AgentContact>) {}
+    fn after_sync_state(&mut self, _agent: NodeId, _sync: Option<SyncState>) {}
 
     /// An agent that joins later must learn of this time, although no record may have it any more.
     fn pass_on_clock(&mut self, _time_us: u64) {}
@@ -41,16 +41,16 @@ pub trait LedgerRole {
     /// [`Horizons::at_start`](super::Horizons::at_start) has grown.
     fn after_higher_horizon(&mut self) {}
 
-    /// Whether the next step of the review must not wait for its time.
-    fn take_wish_for_review(&mut self) -> bool {
+    /// Whether the next batch of garbage collection must run at once.
+    fn take_gc_request(&mut self) -> bool {
         false
     }
 
     /// Decides whether a statement stays.
-    fn review(&mut self, slot: &StatementSlot);
+    fn collect_if_expired(&mut self, slot: &StatementSlot);
 
-    /// All statements were reviewed.
-    fn after_review(&mut self) {}
+    /// A pass of garbage collection has ended.
+    fn after_gc(&mut self) {}
 }
 
 impl LedgerRole for Ledger {
@@ -58,7 +58,7 @@ impl LedgerRole for Ledger {
         self
     }
 
-    fn review(&mut self, slot: &StatementSlot) {
+    fn collect_if_expired(&mut self, slot: &StatementSlot) {
         <dyn LedgerRole>::keep_while_listed(self, slot);
     }
 }

@@ -1,9 +1,9 @@
-//! Rewrites the reports of a node, so that a view has one copy of each shared instance: the one that counts.
+//! Rewrites the reports of a node, so that a view has one replica of each shared instance: the one that counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::copies::{CopyPresence, KnownCopy};
+use super::replicas::{Replica, ReplicaPresence};
 use super::{Ledger, LedgerRole};
 use crate::effect::{Event, GoneReason, Report};
 use crate::membership::{MemberState, NodeId};
@@ -11,13 +11,13 @@ use crate::records::shared::SharedId;
 use crate::records::{Instance, Key, PackedInstance};
 use crate::time::Time;
 
-/// The most ids for which an agent remembers a copy with a lease that has vanished with its holder.
+/// The most ids for which an agent remembers a replica with a lease that has vanished with its holder.
 const DEPARTED_IDS_MAX: usize = 100_000;
 
 /// What the view was told, and where that may be outdated.
 #[derive(Default, Debug)]
 pub(super) struct Showing {
-    shown: BTreeMap<SharedId, ShownCopy>,
+    shown: BTreeMap<SharedId, ShownReplica>,
     /// See [`Ledger::decisions`].
     decisions: u64,
     changed: BTreeSet<SharedId>,
@@ -26,7 +26,7 @@ pub(super) struct Showing {
 }
 
 #[derive(Clone, Debug)]
-struct ShownCopy {
+struct ShownReplica {
     holder: NodeId,
     instance: PackedInstance,
     is_present: bool,
@@ -56,7 +56,7 @@ impl dyn LedgerRole + '_ {
     pub fn follow(&mut self, reports: &mut Vec<Report>) {
         self.before_reports(reports);
         self.rewrite(reports);
-        self.review_if_due();
+        self.run_gc_if_due();
         self.show_changed(reports);
     }
 
@@ -86,10 +86,10 @@ impl dyn LedgerRole + '_ {
     fn pass_on(&mut self, report: Report, out: &mut Vec<Report>) {
         match report {
             Report::Up { owner, instance } if instance.is_shared() => {
-                self.note_copy(owner, instance, Some(CopyPresence::Present), out);
+                self.note_replica(owner, instance, Some(ReplicaPresence::Present), out);
             }
             Report::Down { owner, instance, reason: GoneReason::OwnerDown } if instance.is_shared() => {
-                self.note_copy(owner, instance, Some(CopyPresence::HolderDown), out);
+                self.note_replica(owner, instance, Some(ReplicaPresence::HolderDown), out);
             }
             Report::Down { owner, instance, reason } if instance.is_shared() => {
                 let Some(id) = SharedId::of(&instance.unpack()) else { return };
@@ -98,7 +98,7 @@ impl dyn LedgerRole + '_ {
             }
             Report::Changed { owner, before, instance } if before.is_shared() || instance.is_shared() => {
                 if SharedId::of(&before.unpack()) == SharedId::of(&instance.unpack()) {
-                    return self.note_copy(owner, instance, None, out);
+                    return self.note_replica(owner, instance, None, out);
                 }
                 self.pass_on(Report::Down { owner, instance: before, reason: GoneReason::Withdrawn }, out);
                 self.pass_on(Report::Up { owner, instance }, out);
@@ -127,66 +127,66 @@ impl dyn LedgerRole + '_ {
 
     /// A member that leaves or takes a new id gets no report about each of its own instances.
     fn note_unlisted(&mut self, holder: NodeId, reason: GoneReason, out: &mut Vec<Report>) {
-        let Ledger { others, copies, .. } = self.ledger();
+        let Ledger { others, replicas, .. } = self.ledger();
         others.set_reachable(holder, true);
-        let copies = copies.ids_of_holder(holder).flat_map(|id| copies.of(id));
-        let held = copies.filter(|copy| copy.holder == holder && !copy.has_departed());
-        for instance in held.map(|copy| copy.instance.clone()).collect::<Vec<_>>() {
+        let replicas = replicas.ids_of_holder(holder).flat_map(|id| replicas.of(id));
+        let held = replicas.filter(|replica| replica.holder == holder && !replica.has_departed());
+        for instance in held.map(|replica| replica.instance.clone()).collect::<Vec<_>>() {
             self.pass_on(Report::Down { owner: holder, instance, reason }, out);
         }
     }
 
-    /// Adds or replaces a copy. Without `presence`, that stays as it was.
-    fn note_copy(
+    /// Adds or replaces a replica. Without `presence`, that stays as it was.
+    fn note_replica(
         &mut self,
         holder: NodeId,
         packed: PackedInstance,
-        presence: Option<CopyPresence>,
+        presence: Option<ReplicaPresence>,
         out: &mut Vec<Report>,
     ) {
         let instance = packed.unpack();
         let Some(id) = SharedId::of(&instance) else { return };
-        let mut copy = KnownCopy::new(holder, packed, &instance);
-        copy.is_holder_reachable = self.ledger().others.is_reachable(holder);
-        self.ledger().observe(copy.rank.time_us);
-        self.ledger().copies.edit(&id, |copies| {
-            let before = copies.iter().find(|other| other.is_at(holder, &instance.id)).map(|other| other.presence);
-            copy.presence = presence.or(before).unwrap_or(CopyPresence::Present);
+        let mut replica = Replica::new(holder, packed, &instance);
+        replica.is_holder_reachable = self.ledger().others.is_reachable(holder);
+        self.ledger().observe(replica.rank.time_us);
+        self.ledger().replicas.edit(&id, |replicas| {
+            let before = replicas.iter().find(|other| other.is_at(holder, &instance.id)).map(|other| other.presence);
+            replica.presence = presence.or(before).unwrap_or(ReplicaPresence::Present);
             let has_returned =
-                |other: &KnownCopy| other.has_departed() && other.holder == holder && other.rank <= copy.rank;
-            copies.retain(|other| !other.is_at(holder, &instance.id) && !has_returned(other));
-            copies.push(copy);
+                |other: &Replica| other.has_departed() && other.holder == holder && other.rank <= replica.rank;
+            replicas.retain(|other| !other.is_at(holder, &instance.id) && !has_returned(other));
+            replicas.push(replica);
         });
         self.show(&id, GoneReason::Withdrawn, out);
     }
 
     fn note_gone(&mut self, id: &SharedId, holder: NodeId, key: &Key, reason: GoneReason) {
-        let known = self.ledger().copies.of(id).iter().find(|copy| copy.is_at(holder, key));
+        let known = self.ledger().replicas.of(id).iter().find(|replica| replica.is_at(holder, key));
         let Some(mut gone) = known.cloned() else { return };
         let may_return = reason != GoneReason::Withdrawn;
         if may_return {
             self.pass_on_clock(gone.rank.time_us);
         }
         let is_remembered = may_return
-            && self.remembers_departed_copies()
-            && (gone.lease.is_none() || self.ledger().copies.with_departed().len() < DEPARTED_IDS_MAX);
+            && self.remembers_departed_replicas()
+            && (gone.lease.is_none() || self.ledger().replicas.with_departed().len() < DEPARTED_IDS_MAX);
         gone.presence =
-            CopyPresence::Departed { at: self.ledger().clock.now(), may_run: reason == GoneReason::Forgotten };
-        self.ledger().copies.edit(id, |copies| {
-            // The client had moved on from such a copy, so it must not be taken over after this one has ended.
-            let is_left_behind = |other: &KnownCopy| {
-                let has_stopped = matches!(other.presence, CopyPresence::Departed { may_run: false, .. });
+            ReplicaPresence::Departed { at: self.ledger().clock.now(), may_run: reason == GoneReason::Forgotten };
+        self.ledger().replicas.edit(id, |replicas| {
+            // The client had moved on from such a replica, so it must not move after this one has ended.
+            let is_left_behind = |other: &Replica| {
+                let has_stopped = matches!(other.presence, ReplicaPresence::Departed { may_run: false, .. });
                 let has_moved_on = has_stopped && other.seniority() < gone.seniority();
-                // One copy is enough to hand on an instance without a lease.
+                // One replica is enough to stand in for an instance without a lease.
                 let is_spare = is_remembered && other.has_departed() && other.lease.is_none();
                 other.rank == gone.rank && (has_moved_on || is_spare)
             };
-            copies.retain(|other| !other.is_at(holder, key) && !is_left_behind(other));
-            copies.extend(is_remembered.then_some(gone));
+            replicas.retain(|other| !other.is_at(holder, key) && !is_left_behind(other));
+            replicas.extend(is_remembered.then_some(gone));
         });
     }
 
-    /// Tells the view what counts of an id now. `reason` is why a copy that it had is gone.
+    /// Tells the view what counts of an id now. `reason` is why a replica that it had is gone.
     fn show(&mut self, id: &SharedId, reason: GoneReason, out: &mut Vec<Report>) {
         self.before_showing(id);
         let after = self.ledger().to_show(id);
@@ -194,17 +194,17 @@ impl dyn LedgerRole + '_ {
             Some(after) => self.ledger().showing.shown.insert(id.clone(), after.clone()),
             None => self.ledger().showing.shown.remove(id),
         };
-        for copy in before.iter().chain(&after) {
-            self.ledger().showing.decisions ^= copy.decision;
+        for replica in before.iter().chain(&after) {
+            self.ledger().showing.decisions ^= replica.decision;
         }
         report_difference(before, after, reason, out);
     }
 }
 
 impl Ledger {
-    /// The record that callers get for this copy, once all its statements are applied.
-    pub fn as_shown(&self, copy: &KnownCopy) -> Instance {
-        let instance = copy.instance.unpack();
+    /// The record that callers get for this replica, once all its statements are applied.
+    pub fn as_shown(&self, replica: &Replica) -> Instance {
+        let instance = replica.instance.unpack();
         self.changes_for(&instance).anticipate(Arc::unwrap_or_clone(instance))
     }
 
@@ -214,53 +214,53 @@ impl Ledger {
         self.showing.decisions
     }
 
-    /// Takes in another agent's copy from the data directory, unless that registration or a later one is in view.
+    /// Takes in another agent's replica from the data directory, unless that registration or a later one is in view.
     pub fn remember(&mut self, holder: NodeId, instance: &Instance) {
         let Some(id) = SharedId::of(instance) else { return };
-        let mut copy = KnownCopy::new(holder, Arc::new(instance.clone()).into(), instance);
-        copy.presence = CopyPresence::Departed { at: self.clock.now(), may_run: true };
-        self.observe(copy.rank.time_us);
-        if self.copies.of(&id).iter().all(|other| other.rank < copy.rank) {
-            self.copies.edit(&id, |copies| copies.push(copy));
+        let mut replica = Replica::new(holder, Arc::new(instance.clone()).into(), instance);
+        replica.presence = ReplicaPresence::Departed { at: self.clock.now(), may_run: true };
+        self.observe(replica.rank.time_us);
+        if self.replicas.of(&id).iter().all(|other| other.rank < replica.rank) {
+            self.replicas.edit(&id, |replicas| replicas.push(replica));
         }
         self.showing.changed.insert(id);
     }
 
-    /// Drops the copies of an id that have vanished with their holder.
+    /// Drops the replicas of an id that have vanished with their holder.
     pub fn drop_departed(&mut self, id: &SharedId) {
-        self.copies.edit(id, |copies| copies.retain(|copy| !copy.has_departed()));
+        self.replicas.edit(id, |replicas| replicas.retain(|replica| !replica.has_departed()));
         self.showing.changed.insert(id.clone());
     }
 
     /// Looks at all ids again, because the role has changed.
     pub fn show_all_again(&mut self) {
-        self.showing.note_changed(self.copies.all().map(|(id, _)| id.clone()));
+        self.showing.note_changed(self.replicas.all().map(|(id, _)| id.clone()));
     }
 
     fn note_reachable(&mut self, holder: NodeId, is_reachable: bool) {
         if !self.others.set_reachable(holder, is_reachable) {
             return;
         }
-        for id in self.copies.ids_of_holder(holder).cloned().collect::<Vec<_>>() {
-            self.copies.edit(&id, |copies| {
-                let of_holder = copies.iter_mut().filter(|copy| copy.holder == holder);
-                for copy in of_holder {
-                    copy.is_holder_reachable = is_reachable;
+        for id in self.replicas.ids_of_holder(holder).cloned().collect::<Vec<_>>() {
+            self.replicas.edit(&id, |replicas| {
+                let of_holder = replicas.iter_mut().filter(|replica| replica.holder == holder);
+                for replica in of_holder {
+                    replica.is_holder_reachable = is_reachable;
                 }
             });
-            let is_only_lease = matches!(self.copies.of(&id), [only] if only.lease.is_some());
+            let is_only_lease = matches!(self.replicas.of(&id), [only] if only.lease.is_some());
             if !is_only_lease || !self.showing.shown.contains_key(&id) {
                 self.showing.changed.insert(id);
             }
         }
     }
 
-    fn to_show(&self, id: &SharedId) -> Option<ShownCopy> {
+    fn to_show(&self, id: &SharedId) -> Option<ShownReplica> {
         let history = self.history(id);
-        let winner = history.winner().filter(|copy| !copy.has_departed())?;
+        let winner = history.winner().filter(|replica| !replica.has_departed())?;
         let mut shown = winner.instance.clone();
         // An operator may have taken a change back at an agent of an earlier release, which states nothing.
-        if winner.is_holder_bound && history.changes().next().is_some() {
+        if winner.holder_reads_statements && history.changes().next().is_some() {
             let instance = shown.unpack();
             let changes = self.changes_in(&history, &instance);
             if !changes.are_applied_to(&instance) {
@@ -273,15 +273,20 @@ impl Ledger {
         for rank in changes.map(|change| change.rank).chain([winner.rank]) {
             hasher.update(&rank.time_us.to_le_bytes());
         }
-        let is_present = winner.presence == CopyPresence::Present;
-        Some(ShownCopy { holder: winner.holder, instance: shown, is_present, decision: hasher.digest() })
+        let is_present = winner.presence == ReplicaPresence::Present;
+        Some(ShownReplica { holder: winner.holder, instance: shown, is_present, decision: hasher.digest() })
     }
 }
 
-/// A new copy is reported before the end of the old one, so that a listener never finds the instance missing.
-fn report_difference(before: Option<ShownCopy>, after: Option<ShownCopy>, reason: GoneReason, out: &mut Vec<Report>) {
+/// A new replica is reported before the end of the old one, so that a listener never finds the instance missing.
+fn report_difference(
+    before: Option<ShownReplica>,
+    after: Option<ShownReplica>,
+    reason: GoneReason,
+    out: &mut Vec<Report>,
+) {
     let mut gone = before;
-    if let Some(ShownCopy { holder: owner, instance, is_present, .. }) = after {
+    if let Some(ShownReplica { holder: owner, instance, is_present, .. }) = after {
         let same = gone.take_if(|before| before.holder == owner && before.instance.id() == instance.id());
         let was_present = same.as_ref().is_none_or(|before| before.is_present);
         match same.filter(|_| was_present || !is_present) {

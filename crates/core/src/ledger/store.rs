@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use super::copies::{IdIndex, KnownCopy};
 use super::merge::IdHistory;
+use super::replicas::{IdIndex, Replica};
 use crate::collect::CollectTree as _;
 use crate::records::shared::{Claim, RankedStatement, Retention, StatementSlot};
 use crate::records::shared::{SessionKey, SharedId};
@@ -34,8 +34,8 @@ pub struct KeptStatement {
 pub enum LearnedFrom {
     /// A client of this agent has written it.
     Client,
-    /// It follows from copies, and other agents derive it too.
-    Copies,
+    /// It follows from replicas, and other agents derive it too.
+    Replicas,
     /// It is on a page of another agent.
     OtherAgent,
     /// It was in the data directory.
@@ -46,8 +46,8 @@ pub enum LearnedFrom {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StatementClass {
     /// The statements that end registrations.
-    Endings(Retention),
-    /// The lasting endings that have found no lasting instance at their agent.
+    Tombstones(Retention),
+    /// The lasting tombstones that have found no lasting instance at their agent.
     Precautions,
     /// The statements that end operators' changes.
     EndsOfChanges,
@@ -57,9 +57,9 @@ pub enum StatementClass {
 
 impl StatementClass {
     pub(super) const fn of(statement: &RankedStatement) -> Self {
-        match statement.claim.is_ending() {
+        match statement.claim.is_tombstone() {
             true if statement.is_precaution => Self::Precautions,
-            true => Self::Endings(statement.retention),
+            true => Self::Tombstones(statement.retention),
             false if statement.claim.is_end_of_change() => Self::EndsOfChanges,
             false => Self::Changes,
         }
@@ -69,7 +69,7 @@ impl StatementClass {
 
     pub(super) const fn index(self) -> usize {
         match self {
-            Self::Endings(retention) => retention as usize,
+            Self::Tombstones(retention) => retention as usize,
             Self::Precautions => 2,
             Self::EndsOfChanges => 3,
             Self::Changes => 4,
@@ -122,19 +122,19 @@ impl StatementStore {
         self.by_session.ids(session)
     }
 
-    /// Gathers all statements that bear on an id with these copies.
-    pub fn history<'a>(&'a self, id: &SharedId, copies: &'a [KnownCopy]) -> IdHistory<'a> {
+    /// Gathers all statements that bear on an id with these replicas.
+    pub fn history<'a>(&'a self, id: &SharedId, replicas: &'a [Replica]) -> IdHistory<'a> {
         if self.by_slot.is_empty() {
-            return IdHistory { copies, statements: Vec::new() };
+            return IdHistory { replicas, statements: Vec::new() };
         }
         let mut statements: Vec<_> = self.about(id.clone()).collect();
         let stated = statements.iter().filter_map(|one| stated_session(one));
-        let sessions: BTreeSet<_> = copies.iter().filter_map(KnownCopy::session).chain(stated).collect_tree();
+        let sessions: BTreeSet<_> = replicas.iter().filter_map(Replica::session).chain(stated).collect_tree();
         statements.extend(sessions.into_iter().flat_map(|session| self.about(session.subject())));
         let prefixes = self.prefix_lengths.iter().filter_map(|bytes| id.cut(*bytes));
         statements
             .extend(prefixes.flat_map(|prefix| self.about(prefix)).filter(|one| one.claim == Claim::PrefixRemoved));
-        IdHistory { copies, statements }
+        IdHistory { replicas, statements }
     }
 
     /// Replaces the statement in the same place.

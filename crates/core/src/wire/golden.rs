@@ -402,10 +402,10 @@ fn pages_of_statements_are_as_released() {
     }
     vectors.check("pages.txt", include_str!("golden/pages.txt"));
 
-    let mut contact = AgentContact { was_out_of_touch: true, ..AgentContact::default() };
-    contact.seen.note_seen(rank);
-    contact.seen.note_forgotten(Rank { time_us: 1, ..rank });
-    let page = Statement::Page(LedgerPage { header: Some(header), contact: Some(contact), ..LedgerPage::default() });
+    let mut sync = SyncState { is_stale: true, ..SyncState::default() };
+    sync.seen.note_seen(rank);
+    sync.seen.note_collected(Rank { time_us: 1, ..rank });
+    let page = Statement::Page(LedgerPage { header: Some(header), sync: Some(sync), ..LedgerPage::default() });
     let (bytes, mut vectors) = (encode_statement(&page).unwrap(), Vectors::default());
     vectors.note("header with contact", &bytes);
     assert_eq!(decode_statement(&bytes), Ok(page));

@@ -13,7 +13,7 @@ pub(super) fn encode_page(page: &LedgerPage) -> Result<Bytes, WireError> {
     for statement in &page.statements {
         fields.add(3, statement)?;
     }
-    fields.add_if(4, &page.contact)?;
+    fields.add_if(4, &page.sync)?;
     fields.finish()
 }
 
@@ -25,7 +25,7 @@ pub(super) fn decode_page(mut rest: &[u8]) -> Result<LedgerPage, WireError> {
             (2, value) => page.header = Some(take_all(value, "header of a ledger")?),
             // A statement of a later version must not hide the others.
             (3, value) => page.statements.extend(take_all::<RankedStatement>(value, "statement")),
-            (4, value) => page.contact = Some(take_all(value, "contact of an agent")?),
+            (4, value) => page.sync = Some(take_all(value, "contact of an agent")?),
             _ => {}
         }
     }

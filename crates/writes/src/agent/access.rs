@@ -27,7 +27,7 @@ impl AgentWrites {
     pub fn check_access(&self, id: Option<&Key>, rights: &WriteRights) -> Result<(), LocalServiceError> {
         let Some(id) = id else { return rights.require_operator("change all instances of the agent") };
         let Some((own, _)) = self.registered(id) else { return Ok(()) };
-        if self.is_taken_on(own) {
+        if self.is_stand_in(own) {
             self.check_token(own.stated(), rights)?;
         }
         rights.require_service(&own.stated().service)
@@ -61,7 +61,7 @@ impl AgentWrites {
         check_reserved_parts(instance, rights)?;
         self.check_access(Some(&instance.id), rights)?;
         let replaced = SharedId::of(instance).and_then(|id| self.ledger.current(&id).cloned());
-        rights.require_copies(replaced.as_slice())?;
+        rights.require_replicas(replaced.as_slice())?;
         ExternalNode::of(instance).map_or(Ok(()), |external| self.check_node(&external, instance, rights))
     }
 
@@ -80,13 +80,13 @@ impl AgentWrites {
         if self.ledger.has_unseen(&replaced) {
             return Err(LocalServiceError::HolderAway { name: external.key().to_string() });
         }
-        // A registration in the catalog has a `SharedId` only after it is ranked, so the caller has found no copy.
-        rights.require_copies(&self.ledger.current_with_prefix(&replaced))?;
+        // A registration in the catalog has a `SharedId` only after it is ranked, so the caller has found no replica.
+        rights.require_replicas(&self.ledger.current_with_prefix(&replaced))?;
         let node = SharedId::prefix_of_node(&external.node, None);
         let mut moved = self.ledger.current_with_prefix(&node);
         let stated = NodeDescription::of(instance);
-        moved.retain(|copy| NodeDescription::of(&copy.instance.unpack()) != stated);
-        rights.require_copies(&moved)
+        moved.retain(|replica| NodeDescription::of(&replica.instance.unpack()) != stated);
+        rights.require_replicas(&moved)
     }
 }
 

@@ -1,9 +1,9 @@
 //! The steps between a write and its answer. Each write takes them in this order, from the first that it needs:
 //!
-//! 1. The agent applies a statement to its own copies.
+//! 1. The agent applies a statement to its own replicas.
 //! 2. The write is saved.
 //! 3. The node has taken all changes so far, and the view shows them.
-//! 4. The holder of a copy has applied an operator's change.
+//! 4. The holder of a replica has applied an operator's change.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -58,32 +58,32 @@ struct OpenWrite {
 /// The open writes, by the step for which they wait.
 #[derive(Default, Debug)]
 pub(super) struct Answers {
-    /// Each with the time at which the ledger has planned its duties.
-    duties: VecDeque<(Option<Time>, OpenWrite)>,
+    /// Each with the time at which the ledger has planned its reconciliation.
+    reconciliation: VecDeque<(Option<Time>, OpenWrite)>,
     /// Each with the revision that must be durable.
     save: VecDeque<(u64, OpenWrite)>,
     publication: VecDeque<(QueueMark, OpenWrite)>,
     /// Each with the end of its wait.
     holder: VecDeque<(Time, OpenWrite)>,
-    /// Whether a holder may have applied a change since the last look.
-    has_news_of_holders: bool,
+    /// Whether a holder may have applied a change since the last check.
+    may_be_applied: bool,
     done: Vec<(WriteTicket, Result<(), LocalServiceError>)>,
     tickets: u64,
 }
 
 impl Answers {
     pub(super) fn note_followed(&mut self, now: Time) {
-        for (at, _) in self.duties.iter_mut().rev().take_while(|(at, _)| at.is_none()) {
+        for (at, _) in self.reconciliation.iter_mut().rev().take_while(|(at, _)| at.is_none()) {
             *at = Some(now);
         }
-        self.has_news_of_holders = true;
+        self.may_be_applied = true;
     }
 
     pub(super) fn note_refusal(&mut self, id: &Key, error: &InputError) {
         // A write of the agent alone was made before the drain began, and holds.
         if matches!(error, InputError::Draining | InputError::HasLeft) {
-            let copies = self.promises_of(id).filter(|promise| promise.is_shared);
-            for promise in copies {
+            let replicas = self.promises_of(id).filter(|promise| promise.is_shared);
+            for promise in replicas {
                 promise.failure = Some(LocalServiceError::Leaving);
             }
         } else {
@@ -93,8 +93,8 @@ impl Answers {
         }
     }
 
-    pub(super) fn waits_for_duties(&self) -> bool {
-        !self.duties.is_empty()
+    pub(super) fn waits_for_reconciliation(&self) -> bool {
+        !self.reconciliation.is_empty()
     }
 
     pub(super) fn waits_for_save(&self) -> bool {
@@ -102,10 +102,10 @@ impl Answers {
     }
 
     pub(super) fn next_wake(&self) -> Option<Time> {
-        if self.waits_for_duties() {
+        if self.waits_for_reconciliation() {
             return Some(Time::ZERO);
         }
-        self.holder.front().map(|(until, _)| if self.has_news_of_holders { Time::ZERO } else { *until })
+        self.holder.front().map(|(until, _)| if self.may_be_applied { Time::ZERO } else { *until })
     }
 
     fn promises_of(&mut self, id: &Key) -> impl Iterator<Item = &mut Promise> {
@@ -130,8 +130,8 @@ impl AgentWrites {
         std::mem::take(&mut self.answers.done)
     }
 
-    pub(super) fn answer_after_duties(&mut self, promise: Promise) -> WriteTicket {
-        self.begin_answer(promise, |this, write| this.answers.duties.push_back((None, write)))
+    pub(super) fn answer_after_reconciliation(&mut self, promise: Promise) -> WriteTicket {
+        self.begin_answer(promise, |this, write| this.answers.reconciliation.push_back((None, write)))
     }
 
     pub(super) fn answer_after_save(&mut self, promise: Promise) -> WriteTicket {
@@ -147,10 +147,11 @@ impl AgentWrites {
     }
 
     /// Call this only when the view shows all that the ledger has followed.
-    pub(super) fn end_wait_for_duties(&mut self) {
-        let next_duty = self.ledger.next_duty();
-        let is_over = |planned_at: &Option<Time>| planned_at.is_some_and(|at| next_duty.is_none_or(|next| next > at));
-        while let Some(write) = pop_if(&mut self.answers.duties, is_over) {
+    pub(super) fn end_wait_for_reconciliation(&mut self) {
+        let next_reconciliation = self.ledger.next_reconciliation();
+        let is_over =
+            |planned_at: &Option<Time>| planned_at.is_some_and(|at| next_reconciliation.is_none_or(|next| next > at));
+        while let Some(write) = pop_if(&mut self.answers.reconciliation, is_over) {
             self.wait_for_save(write);
         }
     }
@@ -165,7 +166,7 @@ impl AgentWrites {
 
     /// Call this only when the view shows all that the ledger has followed.
     pub(super) fn end_wait_for_holders(&mut self) {
-        self.answers.has_news_of_holders = false;
+        self.answers.may_be_applied = false;
         for (until, write) in std::mem::take(&mut self.answers.holder) {
             let awaits_holder = write.promise.applied_to.as_ref().is_some_and(|id| self.ledger.awaits_holder(id));
             if awaits_holder && self.now() < until && self.stopped.is_none() {
@@ -179,7 +180,7 @@ impl AgentWrites {
     /// Moves on the writes that are saved, and those that are published.
     pub(super) fn advance(&mut self) {
         let has_stopped = self.stopped.is_some();
-        while let Some(write) = pop_if(&mut self.answers.duties, |_| has_stopped) {
+        while let Some(write) = pop_if(&mut self.answers.reconciliation, |_| has_stopped) {
             self.wait_for_save(write);
         }
         while let Some(write) = pop_if(&mut self.answers.save, |revision| self.saving.is_durable(*revision)) {
@@ -230,7 +231,7 @@ impl AgentWrites {
         if promise.applied_to.is_none() || promise.failure.is_some() {
             return self.answers.finish(write);
         }
-        self.answers.has_news_of_holders = true;
+        self.answers.may_be_applied = true;
         self.answers.holder.push_back((self.now() + HOLDER_WAIT_MAX, write));
     }
 }

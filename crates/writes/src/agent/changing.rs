@@ -131,22 +131,23 @@ impl AgentWrites {
         rights: &WriteRights,
     ) -> Result<(WriteTicket, InstanceDrain), LocalServiceError> {
         let mut next = self.draft_for(id, rights)?;
-        let removal = self.shared_copy(id).map(|copy| self.removal_rank(&copy, reach).map(|rank| (copy, rank)));
+        let removal =
+            self.shared_replica(id).map(|replica| self.removal_rank(&replica, reach).map(|rank| (replica, rank)));
         let drain = InstanceDrain { id: id.clone(), serial: next.serial, removal: removal.transpose()? };
         next.changes.is_draining = true;
         rights.check_policy(next.stated())?;
         self.check_publishable(&next)?;
         self.put(next);
         let promise = Promise::of_records(vec![id.clone()]);
-        // A drain is not saved, but the record of a copy may be waiting for the save of an earlier write.
-        let is_held = self.saving.holds_copy(id);
+        // A drain is not saved, but the record of a replica may be waiting for the save of an earlier write.
+        let is_held = self.saving.defers_replica(id);
         Ok((if is_held { self.answer_after_save(promise) } else { self.answer_after_publication(promise) }, drain))
     }
 
     /// Withdraws the instance that has drained. If its id was registered again meanwhile, the new instance stays.
     pub fn end_drain(&mut self, drain: InstanceDrain, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
         match drain.removal {
-            Some((copy, rank)) => self.remove(&removal_of(&copy), rank, rights),
+            Some((replica, rank)) => self.remove(&removal_of(&replica), rank, rights),
             None if self.registered(&drain.id).is_some_and(|(own, _)| own.serial == drain.serial) => {
                 self.deregister(&drain.id, rights)
             }
@@ -181,7 +182,7 @@ impl AgentWrites {
             next.set(weight);
         }
         if promise.is_shared {
-            self.hold_until_saved(&before.id);
+            self.defer_until_saved(&before.id);
         } else {
             self.check_publishable(&next)?;
         }
@@ -201,7 +202,7 @@ impl AgentWrites {
         }
         check_size(after)?;
         rights.check_policy(after)?;
-        let is_external = self.registered(&before.id).is_some_and(|(_, entry)| entry.external.is_some());
+        let is_external = self.registered(&before.id).is_some_and(|(_, registration)| registration.external.is_some());
         if (own.is_shared() && !is_external) || own.health.lease != LeaseState::None {
             check_room(after)?;
         }

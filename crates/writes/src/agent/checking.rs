@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::answers::Promise;
-use super::taking_on::is_entry;
+use super::standing_in::is_entry;
 use super::{AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::check_state::{CheckState, LocalCheck};
@@ -245,7 +245,7 @@ impl AgentWrites {
         let (Some(check), Some(of)) = (self.table.check(id), self.table.owners().get(id).cloned()) else { return };
         match check.origin {
             Origin::Program => self.saving.note_level(&check.check.id, self.own.clock().now),
-            Origin::Client => self.saving.note_entry(of.as_ref()),
+            Origin::Client => self.saving.note_row(of.as_ref()),
         }
         self.saving.save_soon(self.now());
         self.counts.level_changes += 1;
@@ -258,7 +258,7 @@ impl AgentWrites {
         match of {
             None => self.own.set_member_health(self.table.checks_of(None).map(health_of).unwrap_or_default()),
             Some(id) => {
-                if let Some(health) = self.registered(id).map(|(own, entry)| self.health(own, entry)) {
+                if let Some(health) = self.registered(id).map(|(own, registration)| self.health(own, registration)) {
                     self.own.set_health(id, health);
                 }
             }
@@ -285,7 +285,7 @@ impl AgentWrites {
     fn withdraw_overdue(&mut self, check: &str) {
         let Some(own) = self.owner_of_check(check).flatten().and_then(|id| self.own.get(id)) else { return };
         // This agent may be the one that is cut off, and must not end an entry that its holder serves.
-        if self.is_taken_on(own) {
+        if self.is_stand_in(own) {
             self.table.update_check(check, CheckState::waive_deregistration);
             return;
         }

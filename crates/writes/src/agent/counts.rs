@@ -38,7 +38,7 @@ pub struct WriteCounts {
 impl AgentWrites {
     /// The figures at this moment.
     pub fn counts(&self) -> WriteCounts {
-        let of_clients = self.table.instances().values().filter(|entry| entry.origin == Origin::Client);
+        let of_clients = self.table.instances().values().filter(|registration| registration.origin == Origin::Client);
         WriteCounts {
             instances: self.table.instances().len() as u64,
             checks: self.table.owners().len() as u64,
@@ -47,7 +47,7 @@ impl AgentWrites {
             lost_at_restart: if self.has_disk() { 0 } else { of_clients.count() as u64 },
             statements: self.ledger.statements_len() as u64,
             withheld: self.withholding.entries.len() as u64,
-            taken_on: self.ledger.taken_on_len() as u64,
+            taken_on: self.ledger.stand_ins_len() as u64,
             not_taken: self.ledger.refused_orphans_len() as u64,
             operator_changes: self.ledger.store.units(StatementClass::Changes) as u64,
             lasting_entries: self.ledger.entries_len() as u64,

@@ -2,10 +2,10 @@
 //!
 //! Each write is checked, then made, and then gets a [`WriteTicket`]. A write that is refused has changed nothing.
 //!
-//! - the writes: `registering`, `changing`, `checking`, `sharing` (statements and duties) and `sessions`
+//! - the writes: `registering`, `changing`, `checking`, `sharing` (statements and reconciliation) and `sessions`
 //! - `access`: the rights that they need
 //! - `saving`: what goes to the data directory, and what must wait for it; `restoring`: what comes back from there
-//! - `taking_on`: the entries of agents that are gone; `withholding`: those that are kept, but not published
+//! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
 
@@ -19,8 +19,8 @@ mod restoring;
 mod saving;
 mod sessions;
 mod sharing;
+mod standing_in;
 mod substitutes;
-mod taking_on;
 #[cfg(test)]
 mod tests;
 mod withholding;
@@ -39,7 +39,7 @@ pub use restoring::SavedFiles;
 pub use saving::SaveBatch;
 pub use sessions::RenewedSession;
 pub use sharing::{RemovalReach, removal_of};
-pub use taking_on::TAKEN_ON_BELOW;
+pub use standing_in::STANDS_IN_BELOW;
 
 use crate::completion::check_size;
 use crate::definition::Origin;
@@ -97,7 +97,7 @@ pub struct AgentWrites {
     restoring: restoring::Restoring,
     saving: saving::Saving,
     answers: answers::Answers,
-    taking_on: taking_on::TakingOn,
+    standing_in: standing_in::StandingIn,
     withholding: withholding::Withholding,
     /// Whether the ledger has read the headers of other agents as that of an agent.
     has_read_headers: bool,
@@ -128,7 +128,7 @@ impl AgentWrites {
             restoring: restoring::Restoring::default(),
             saving: saving::Saving::new(saved.is_some()),
             answers: answers::Answers::default(),
-            taking_on: taking_on::TakingOn::default(),
+            standing_in: standing_in::StandingIn::default(),
             withholding: withholding::Withholding::default(),
             has_read_headers: false,
             pages_in_flight: Vec::new(),
@@ -199,7 +199,7 @@ impl AgentWrites {
     pub fn has_published_all(&self) -> bool {
         self.own.has_published(self.own.mark())
             && self.ledger.next_wake().or(self.ledger.next_publication()).is_none()
-            && !self.saving.holds_anything()
+            && !self.saving.defers_anything()
     }
 
     /// Notes that the member has stopped. No write waits for it any longer.
@@ -232,20 +232,21 @@ impl AgentWrites {
         self.serial
     }
 
-    /// A copy of a registered instance, to change and to [put](Self::put) back.
+    /// A clone of a registered instance, to change and to [put](Self::put) back.
     fn draft(&self, id: &Key) -> Result<OwnInstance, LocalServiceError> {
         self.registered(id).map(|(own, _)| own.clone()).ok_or_else(|| LocalServiceError::unknown(id))
     }
 
-    fn health(&self, own: &OwnInstance, entry: &RegisteredInstance) -> InstanceHealth {
-        let mut health = InstanceHealth { warning_weight: entry.warning_weight, ..health_of(&entry.checks) };
+    fn health(&self, own: &OwnInstance, registration: &RegisteredInstance) -> InstanceHealth {
+        let mut health =
+            InstanceHealth { warning_weight: registration.warning_weight, ..health_of(&registration.checks) };
         let describe = |warning| (self.setup.describe_weights)(own.stated(), own.weight(), warning);
-        health.marks.extend(entry.warning_weight.and_then(describe));
-        if taking_on::is_entry(own) {
+        health.marks.extend(registration.warning_weight.and_then(describe));
+        if standing_in::is_entry(own) {
             let status = own.stated().status.clone();
-            let checks = saving::checks_of_clients(&entry.checks);
+            let checks = saving::checks_of_clients(&registration.checks);
             health.definition =
-                EntryDefinition { status, warning_weight: entry.warning_weight, checks }.to_json(own.stated());
+                EntryDefinition { status, warning_weight: registration.warning_weight, checks }.to_json(own.stated());
         }
         health
     }
@@ -292,8 +293,8 @@ impl AgentWrites {
     /// Replaces an instance that is in the table.
     fn put(&mut self, mut next: OwnInstance) {
         let id = next.stated().id.clone();
-        if let Some(entry) = self.table.instances().get(&id) {
-            next.health = self.health(&next, entry);
+        if let Some(registration) = self.table.instances().get(&id) {
+            next.health = self.health(&next, registration);
         }
         self.own.put(next);
         self.note_changed(Some(&id));
@@ -301,27 +302,34 @@ impl AgentWrites {
 
     fn remove_instance(&mut self, id: &Key) {
         self.note_revision(Some(id));
-        self.replace_entry(id, None);
+        self.replace_registration(id, None);
         self.own.remove(id);
-        self.saving.forget_copy(id);
-        self.saving.note_entry(Some(id));
+        self.saving.cancel_deferral(id);
+        self.saving.note_row(Some(id));
     }
 
-    fn replace_entry(&mut self, id: &Key, entry: Option<RegisteredInstance>) {
-        for (id, check) in self.table.instances().get(id).into_iter().chain(&entry).flat_map(|entry| &entry.checks) {
+    fn replace_registration(&mut self, id: &Key, registration: Option<RegisteredInstance>) {
+        for (id, check) in self
+            .table
+            .instances()
+            .get(id)
+            .into_iter()
+            .chain(&registration)
+            .flat_map(|registration| &registration.checks)
+        {
             self.checking.note_redefined(id);
             // The level of a client's check is saved with its instance.
             if check.origin == Origin::Program {
                 self.saving.note_level(id, self.own.clock().now);
             }
         }
-        self.table.replace(id, entry);
+        self.table.replace(id, registration);
     }
 
     /// Notes a change of an instance, or with `None` of the member, that readers must see and the disk must get.
     fn note_changed(&mut self, id: Option<&Key>) {
         self.note_revision(id);
-        self.saving.note_entry(id);
+        self.saving.note_row(id);
     }
 
     fn note_revision(&mut self, id: Option<&Key>) {
@@ -356,7 +364,7 @@ impl MemberWrites for AgentWrites {
         self.withhold_entries_of_revoked(node, reports);
         follow_node(node, reports, &mut self.own, &mut self.ledger);
         self.free_records = node.free_records();
-        self.take_on_orphans(node);
+        self.stand_in_for_orphans(node);
         self.follow_withheld();
         self.checking.expect_next_turn(self.now(), self.next_check_due());
         self.answers.note_followed(self.now());
@@ -369,10 +377,10 @@ impl MemberWrites for AgentWrites {
         self.end_due_maintenance();
         self.expire_checks();
         self.follow_substitutes();
-        self.do_duties();
+        self.reconcile_due();
         let pages = self.take_pages();
         self.pages_in_flight = pages.iter().map(|page| page.number).collect();
-        self.end_wait_for_duties();
+        self.end_wait_for_reconciliation();
         let mut inputs = self.own.take_inputs();
         inputs.extend(pages.into_iter().map(|page| Input::State(Statement::Page(page))));
         inputs
@@ -395,7 +403,8 @@ impl MemberWrites for AgentWrites {
     }
 
     fn next_wake(&self) -> Option<Time> {
-        let of_ledger = [self.ledger.next_wake(), self.ledger.next_duty(), self.next_pages_at(), self.next_orphan()];
+        let of_ledger =
+            [self.ledger.next_wake(), self.ledger.next_reconciliation(), self.next_pages_at(), self.next_orphan()];
         let of_checks = [self.next_check_due(), self.substitutes.next_due()];
         let others = [self.own.next_wake(), self.saving.next_wake(self.now()), self.answers.next_wake()];
         of_ledger.into_iter().chain(of_checks).chain(others).flatten().min()

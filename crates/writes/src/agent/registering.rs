@@ -26,20 +26,20 @@ use tidings_core::records::table::RECORDS_PER_OWNER_MAX;
 use tidings_core::records::{Instance, Key};
 use tidings_core::view::View;
 
-/// Why this agent gets a copy.
+/// Why this agent gets a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum CopyCause {
+pub(super) enum ReplicaCause {
     Registration,
-    /// The client of another agent's copy renews it here.
-    TakeOver,
-    /// The holder of a copy without a lease is gone.
+    /// The client of another agent's replica renews it here.
+    Move,
+    /// The holder of a replica without a lease is gone.
     StandIn,
 }
 
 /// A registration that has passed its checks.
 struct PlannedRegistration {
     own: OwnInstance,
-    entry: RegisteredInstance,
+    registration: RegisteredInstance,
     reports: Vec<(Arc<str>, Level)>,
 }
 
@@ -61,7 +61,7 @@ struct RequestPlan {
 /// # Errors
 /// The name of the first service that it would refuse, and the reason.
 pub fn check_definitions(all: &[ServiceDefinition], member: &str) -> Result<(), (Arc<str>, LocalServiceError)> {
-    let mut writes = AgentWrites::without_member(member, None);
+    let mut writes = AgentWrites::dummy(member, None);
     for definition in all {
         let registered = writes.register_all(vec![definition.clone()], ExistingInstance::Refuse, &WriteRights::OPEN);
         registered.map(drop).map_err(|refused| (Arc::clone(&definition.instance.service), refused.error))?;
@@ -80,7 +80,7 @@ impl AgentWrites {
     ) -> Result<(WriteTicket, Key), LocalServiceError> {
         let promise = if definition.external.is_some() && definition.origin == Origin::Client {
             check_no_rule_keys(&definition.instance)?;
-            self.add_copy(definition, existing, CopyCause::Registration, rights)?
+            self.add_replica(definition, existing, ReplicaCause::Registration, rights)?
         } else {
             self.add_all(vec![definition], existing, rights).map_err(|refused| refused.error)?
         };
@@ -109,7 +109,7 @@ impl AgentWrites {
     ) -> Result<WriteTicket, LocalServiceError> {
         check_room(&instance)?;
         let definition = ServiceDefinition { checks, ..ServiceDefinition::new(instance, Origin::Client) };
-        let promise = self.add_copy(definition, ExistingInstance::KeepChecks, CopyCause::Registration, rights)?;
+        let promise = self.add_replica(definition, ExistingInstance::KeepChecks, ReplicaCause::Registration, rights)?;
         Ok(self.answer_after_save(promise))
     }
 
@@ -121,7 +121,7 @@ impl AgentWrites {
         rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
         instance.meta.retain(|key, _| !ADDED_KEYS.contains(&&**key));
-        let promise = self.add_leased(instance, lease, CopyCause::Registration, rights)?;
+        let promise = self.add_leased(instance, lease, ReplicaCause::Registration, rights)?;
         Ok(self.answer_after_save(promise))
     }
 
@@ -129,7 +129,7 @@ impl AgentWrites {
         &mut self,
         instance: Instance,
         lease: Lease,
-        cause: CopyCause,
+        cause: ReplicaCause,
         rights: &WriteRights,
     ) -> Result<Promise, LocalServiceError> {
         check_room(&instance)?;
@@ -137,18 +137,18 @@ impl AgentWrites {
         let existing = ExistingInstance::KeepChecks;
         let definition = ServiceDefinition::new(instance, Origin::Client).with_check(check);
         let promise = match IdSpace::of(&definition.instance) {
-            Some(_) => self.add_copy(definition, existing, cause, rights)?,
+            Some(_) => self.add_replica(definition, existing, cause, rights)?,
             None => self.add_all(vec![definition], existing, rights).map_err(|refused| refused.error)?,
         };
         self.renew_lease(&promise.records[0]);
         Ok(Promise { starts_leases: true, ..promise })
     }
 
-    /// Makes a copy of an entry that was registered before, with the levels that its checks had.
+    /// Makes a replica of an entry that was registered before, with the levels that its checks had.
     pub(super) fn add_saved(
         &mut self,
         saved: SavedInstance,
-        cause: CopyCause,
+        cause: ReplicaCause,
         rights: &WriteRights,
     ) -> Result<Promise, LocalServiceError> {
         let SavedInstance { id, instance, external, warning_weight, checks, set_weight, .. } = saved;
@@ -158,7 +158,7 @@ impl AgentWrites {
         definition.external = external;
         definition.warning_weight = warning_weight;
         definition.checks = checks.iter().map(|saved| saved.check.clone()).collect();
-        let promise = self.add_copy(definition, ExistingInstance::Refuse, cause, rights)?;
+        let promise = self.add_replica(definition, ExistingInstance::Refuse, cause, rights)?;
         for saved in checks {
             let restored = self.restored_check(saved);
             self.table.insert_check(Some(&id), restored);
@@ -171,8 +171,8 @@ impl AgentWrites {
         self.apply_result(&lease_check_id(id), None, CheckOutcome::passing("renewed"));
     }
 
-    /// An agent whose member is imagined.
-    pub(super) fn without_member(name: &str, saved: Option<super::SavedFiles>) -> Self {
+    /// A dummy agent without a node, used only to validate definitions and in tests.
+    pub(super) fn dummy(name: &str, saved: Option<super::SavedFiles>) -> Self {
         let me = Peer { id: NodeId(0), addr: ([127, 0, 0, 1], 0).into(), generation: Generation::first(1), nonce: 0 };
         let setup = AgentSetup { name: name.into(), describe_weights: |_, _, _| None };
         Self::start(ProgramWrites::new(&me, View::new().reader()), setup, saved)
@@ -200,43 +200,44 @@ impl AgentWrites {
         Ok(Promise::of_records(planned.into_iter().map(|one| self.make(one)).collect()))
     }
 
-    fn add_copy(
+    fn add_replica(
         &mut self,
         mut definition: ServiceDefinition,
         existing: ExistingInstance,
-        cause: CopyCause,
+        cause: ReplicaCause,
         rights: &WriteRights,
     ) -> Result<Promise, LocalServiceError> {
         mark_as_own(&mut definition.instance, rights);
         let mut definition = complete_with_private_keys(definition, &self.setup.name)?;
         self.check_registration(&definition.instance, rights)?;
-        let mut copy = definition.instance.clone();
+        let mut replica = definition.instance.clone();
         // No real rank is longer.
         definition.instance.registered_at = u64::MAX;
         Rank { time_us: u64::MAX, writer: NodeId(u64::MAX), edits: 0 }.write(&mut definition.instance);
         check_size(&definition.instance)?;
-        let mut request = RequestPlan { is_move: cause != CopyCause::Registration, ..RequestPlan::default() };
+        let mut request = RequestPlan { is_move: cause != ReplicaCause::Registration, ..RequestPlan::default() };
         let mut planned = self.plan(definition, existing, &mut request)?;
-        // This is the last check, because the ledger may state something once the copy has passed it.
-        self.rank(&mut copy, cause)?;
-        let changes = self.ledger.changes_for(&copy);
-        planned.own.restate(Arc::new(with_override(&copy, &changes).unwrap_or(copy)));
+        // This is the last check, because the ledger may state something once the replica has passed it.
+        self.rank(&mut replica, cause)?;
+        let changes = self.ledger.changes_for(&replica);
+        planned.own.restate(Arc::new(with_override(&replica, &changes).unwrap_or(replica)));
         planned.own.changes = OperatorChanges { status: None, ..changes };
         let id = self.make(planned);
-        self.hold_until_saved(&id);
+        self.defer_until_saved(&id);
         Ok(Promise { records: vec![id], ..Promise::shared() })
     }
 
-    fn rank(&mut self, copy: &mut Instance, cause: CopyCause) -> Result<(), LocalServiceError> {
+    fn rank(&mut self, replica: &mut Instance, cause: ReplicaCause) -> Result<(), LocalServiceError> {
         // The ledger learns of a registration here only when that is published.
-        let is_outdated = self.registered(&copy.id).is_some_and(|(own, _)| Rank::of(own.stated()) > Rank::of(copy));
+        let is_outdated =
+            self.registered(&replica.id).is_some_and(|(own, _)| Rank::of(own.stated()) > Rank::of(replica));
         let ranked = match cause {
-            CopyCause::Registration => self.ledger.register(copy),
-            CopyCause::TakeOver if is_outdated => Err(WriteRefusal::NotRegistered),
-            CopyCause::TakeOver => self.ledger.take_over(copy),
-            CopyCause::StandIn => self.ledger.stand_in(copy),
+            ReplicaCause::Registration => self.ledger.register(replica),
+            ReplicaCause::Move if is_outdated => Err(WriteRefusal::NotRegistered),
+            ReplicaCause::Move => self.ledger.move_here(replica),
+            ReplicaCause::StandIn => self.ledger.stand_in(replica),
         };
-        ranked.map_err(|refusal| self.error_of(&copy.id, refusal))
+        ranked.map_err(|refusal| self.error_of(&replica.id, refusal))
     }
 
     fn plan(
@@ -252,11 +253,11 @@ impl AgentWrites {
         }
         let checks = self.plan_checks(&definition, existing, request)?;
         let ServiceDefinition { instance, origin, external, warning_weight, reports, .. } = definition;
-        let entry = RegisteredInstance { origin, external, warning_weight, checks };
+        let registration = RegisteredInstance { origin, external, warning_weight, checks };
         let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(instance), OwnerKind::Agent, serial);
-        own.health = self.health(&own, &entry);
-        Ok(PlannedRegistration { own, entry, reports })
+        own.health = self.health(&own, &registration);
+        Ok(PlannedRegistration { own, registration, reports })
     }
 
     fn plan_id(
@@ -351,13 +352,13 @@ impl AgentWrites {
         request.check_ids.get(check).copied().unwrap_or_else(is_anothers)
     }
 
-    fn make(&mut self, PlannedRegistration { own, entry, reports }: PlannedRegistration) -> Key {
+    fn make(&mut self, PlannedRegistration { own, registration, reports }: PlannedRegistration) -> Key {
         let id = own.stated().id.clone();
         self.restoring.checks.remove(&id);
-        for check in entry.checks.keys() {
+        for check in registration.checks.keys() {
             self.restoring.levels.remove(check);
         }
-        self.replace_entry(&id, Some(entry));
+        self.replace_registration(&id, Some(registration));
         self.put(own);
         for (check, level) in reports {
             self.apply_result(&check, None, CheckOutcome::new(level, ""));
@@ -367,10 +368,10 @@ impl AgentWrites {
 }
 
 /// Replaces the metadata that another holder has added by that of this agent.
-fn mark_as_own(copy: &mut Instance, rights: &WriteRights) {
+fn mark_as_own(replica: &mut Instance, rights: &WriteRights) {
     for key in [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, GUARDED, HOLDER_ONLY] {
-        copy.meta.remove(key);
+        replica.meta.remove(key);
     }
     let marks = [rights.has_token.then_some(GUARDED), rights.is_holder_only.then_some(HOLDER_ONLY)];
-    copy.meta.extend(marks.into_iter().flatten().map(|key| (key.into(), "".into())));
+    replica.meta.extend(marks.into_iter().flatten().map(|key| (key.into(), "".into())));
 }

@@ -19,7 +19,7 @@ use tidings_core::records::Key;
 /// The content of the journals at a start.
 #[derive(Default, Debug)]
 pub struct SavedFiles {
-    /// The entries of instances, and that of the member.
+    /// The rows of instances, and that of the member.
     pub instances: Vec<SavedInstance>,
     /// The statements about shared instances.
     pub statements: Vec<SavedStatement>,
@@ -27,7 +27,7 @@ pub struct SavedFiles {
     pub levels: Vec<SavedLevel>,
     /// The withheld entries.
     pub withheld: Vec<SavedInstance>,
-    /// The number of entries that were damaged.
+    /// The number of rows that were damaged.
     pub lost: u64,
 }
 
@@ -74,8 +74,8 @@ impl AgentWrites {
     /// The member comes first, because its checks and its maintenance count for each instance.
     pub(super) fn begin_restore(&mut self, saved: SavedFiles) {
         self.counts.entries_lost = saved.lost;
-        self.withholding.untold = saved.withheld.first().map(|entry| entry.id.clone());
-        self.withholding.entries = saved.withheld.into_iter().map(|entry| (entry.id.clone(), entry)).collect_tree();
+        self.withholding.unlogged = saved.withheld.first().map(|row| row.id.clone());
+        self.withholding.entries = saved.withheld.into_iter().map(|row| (row.id.clone(), row)).collect_tree();
         self.restoring.levels = saved.levels.into_iter().map(|saved| (Arc::clone(&saved.id), saved)).collect_tree();
         let (of_member, of_instances): (Vec<_>, _) =
             saved.instances.into_iter().rev().partition(|one| one.id.is_member());
@@ -112,29 +112,29 @@ impl AgentWrites {
         if let Some(set) = &mut changes.weight {
             *set = WeightOverride { weight: std::mem::replace(&mut stated.weight, set.instead_of), ..*set };
         }
-        // With a new time, a copy would replace the one that its client has registered elsewhere since.
-        let is_copy = IdSpace::of(&stated).is_some() || external.is_some();
-        if !is_copy || stated.registered_at == 0 {
+        // With a new time, a replica would replace the one that its client has registered elsewhere since.
+        let is_replica = IdSpace::of(&stated).is_some() || external.is_some();
+        if !is_replica || stated.registered_at == 0 {
             stated.registered_at = self.unix_ms();
         }
-        if is_copy {
-            // An entry of an earlier release has the rank of its time.
+        if is_replica {
+            // A row of an earlier release has the rank of its time.
             Rank::of(&stated).write(&mut stated);
         }
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved)));
-        let entry =
+        let registration =
             RegisteredInstance { checks: checks.collect_tree(), origin: Origin::Client, external, warning_weight };
         let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(stated), OwnerKind::Agent, serial);
         own.changes = changes;
-        self.replace_entry(&id, Some(entry));
+        self.replace_registration(&id, Some(registration));
         self.put(own);
-        if let Some(copy) = self.shared_copy(&id) {
-            let duty = match has_statements {
-                true => self.ledger.restore(&copy),
-                false => self.ledger.restore_from_earlier_release(&copy),
+        if let Some(replica) = self.shared_replica(&id) {
+            let action = match has_statements {
+                true => self.ledger.restore(&replica),
+                false => self.ledger.restore_from_earlier_release(&replica),
             };
-            self.carry_out(&id, duty);
+            self.apply_action(&id, action);
         }
     }
 }

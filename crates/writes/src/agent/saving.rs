@@ -1,8 +1,8 @@
 //! What goes to the data directory, and what must wait for it.
 //!
-//! Other members act on a copy or a statement at once: they drop what it replaces. No crash could take that back, so
+//! Other members act on a replica or a statement at once: they drop what it replaces. No crash could take that back, so
 //! the agent publishes either only after its save. All other writes are published and saved side by side, and so is
-//! what a statement does to the agent's own copy.
+//! what a statement does to the agent's own replica.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const SAVE_AFTER: Duration = Duration::from_millis(200);
 /// Delay before saving is tried again after a failure, unless a write comes first.
 const SAVE_RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// The entries that have changed since the last save, by key. `None` removes one.
+/// The rows that have changed since the last save, by key. `None` removes one.
 ///
 /// Commit the journals in the order of these fields. After a crash between two of them, a start derives the changes of
 /// the instances from the journals before.
@@ -49,14 +49,14 @@ pub(super) struct Saving {
     /// Is incremented by each change that a client may wait for.
     revision: u64,
     durable_revision: u64,
-    /// The outdated entries. [`Key::MEMBER`] stands for the member.
+    /// The outdated rows. [`Key::MEMBER`] stands for the member.
     instances: BTreeSet<Key>,
     levels: BTreeSet<Arc<str>>,
     due_at: Option<Time>,
-    /// The copies whose publication waits for the next save.
-    held_copies: BTreeSet<Key>,
+    /// The replicas whose publication waits for the next save.
+    deferred_replicas: BTreeSet<Key>,
     /// Whether all pages wait for the next save, because a client may have added a statement to them.
-    holds_pages: bool,
+    defers_pages: bool,
     running: Option<RunningSave>,
     saved_pages: Vec<LedgerPage>,
 }
@@ -65,7 +65,7 @@ pub(super) struct Saving {
 #[derive(Default, Debug)]
 struct RunningSave {
     revision: u64,
-    copies: BTreeMap<Key, Arc<Instance>>,
+    replicas: BTreeMap<Key, Arc<Instance>>,
     pages: Option<Vec<LedgerPage>>,
 }
 
@@ -82,15 +82,15 @@ impl Saving {
         revision <= self.durable_revision
     }
 
-    /// Notes that the entry of an instance is outdated, or with `None` that of the member.
-    pub(super) fn note_entry(&mut self, id: Option<&Key>) {
+    /// Notes that the row of an instance is outdated, or with `None` that of the member.
+    pub(super) fn note_row(&mut self, id: Option<&Key>) {
         if self.has_disk {
             self.instances.insert(id.cloned().unwrap_or_else(Key::member));
             self.revision += 1;
         }
     }
 
-    /// Notes that the entry of a check in the journal of levels is outdated.
+    /// Notes that the row of a check in the journal of levels is outdated.
     pub(super) fn note_level(&mut self, id: &Arc<str>, now: Time) {
         if self.has_disk {
             self.levels.insert(Arc::clone(id));
@@ -105,18 +105,19 @@ impl Saving {
 
     /// Notes that a client may have added a statement.
     pub(super) fn note_statement(&mut self) {
-        self.holds_pages |= self.has_disk;
+        self.defers_pages |= self.has_disk;
         self.revision += u64::from(self.has_disk);
     }
 
-    pub(super) fn holds_copy(&self, id: &Key) -> bool {
-        self.held_copies.contains(id) || self.running.as_ref().is_some_and(|running| running.copies.contains_key(id))
+    pub(super) fn defers_replica(&self, id: &Key) -> bool {
+        self.deferred_replicas.contains(id)
+            || self.running.as_ref().is_some_and(|running| running.replicas.contains_key(id))
     }
 
-    pub(super) fn forget_copy(&mut self, id: &Key) {
-        self.held_copies.remove(id);
+    pub(super) fn cancel_deferral(&mut self, id: &Key) {
+        self.deferred_replicas.remove(id);
         if let Some(running) = &mut self.running {
-            running.copies.remove(id);
+            running.replicas.remove(id);
         }
     }
 
@@ -134,12 +135,12 @@ impl Saving {
         self.due_at.filter(|at| *at > now)
     }
 
-    pub(super) fn holds_anything(&self) -> bool {
-        self.are_pages_held() || self.has_saved_pages()
+    pub(super) fn defers_anything(&self) -> bool {
+        self.are_pages_deferred() || self.has_saved_pages()
     }
 
-    fn are_pages_held(&self) -> bool {
-        self.holds_pages || self.running.as_ref().is_some_and(|running| running.pages.is_some())
+    fn are_pages_deferred(&self) -> bool {
+        self.defers_pages || self.running.as_ref().is_some_and(|running| running.pages.is_some())
     }
 }
 
@@ -152,8 +153,9 @@ impl AgentWrites {
 
     /// Whether to [begin a save](Self::begin_save) now.
     pub fn is_save_due(&self) -> bool {
-        // The duties that follow from a statement are saved together with it.
-        let is_awaited = self.answers.waits_for_save() || (self.saving.holds_pages && !self.answers.waits_for_duties());
+        // The changes of replicas that follow from a statement are saved together with it.
+        let is_awaited =
+            self.answers.waits_for_save() || (self.saving.defers_pages && !self.answers.waits_for_reconciliation());
         !self.is_saving() && (is_awaited || self.saving.due_at.is_some_and(|at| at <= self.now()))
     }
 
@@ -163,20 +165,20 @@ impl AgentWrites {
     }
 
     /// Returns what to write. Then call [`end_save`](Self::end_save) or [`fail_save`](Self::fail_save). The journals
-    /// must keep entries that they could not write, because no later batch has them again.
+    /// must keep rows that they could not write, because no later batch has them again.
     pub fn begin_save(&mut self) -> SaveBatch {
-        let copies = std::mem::take(&mut self.saving.held_copies).into_iter();
+        let replicas = std::mem::take(&mut self.saving.deferred_replicas).into_iter();
         self.saving.running = Some(RunningSave {
             revision: self.saving.revision,
-            copies: copies.filter_map(|id| self.published(&id).map(|record| (id, record))).collect(),
-            pages: std::mem::take(&mut self.saving.holds_pages).then(|| self.ledger.take_due_pages()),
+            replicas: replicas.filter_map(|id| self.published(&id).map(|record| (id, record))).collect(),
+            pages: std::mem::take(&mut self.saving.defers_pages).then(|| self.ledger.take_due_pages()),
         });
         let now = self.now();
         let ids = std::mem::take(&mut self.saving.instances);
         SaveBatch {
             withheld: self.withholding.take_unsaved(),
             statements: self.ledger.take_unsaved(),
-            instances: ids.into_iter().map(|id| (id.clone(), self.saved_entry(&id))).collect(),
+            instances: ids.into_iter().map(|id| (id.clone(), self.saved_row(&id))).collect(),
             levels: self.saving.due_at.take_if(|at| *at <= now).map(|_| self.take_levels()),
         }
     }
@@ -188,7 +190,7 @@ impl AgentWrites {
         }
         self.counts.saves += 1;
         self.counts.unsaved = 0;
-        self.release_what_has_waited();
+        self.publish_deferred();
         self.advance();
     }
 
@@ -196,11 +198,11 @@ impl AgentWrites {
     /// its answer, and is published nevertheless: a full disk must not stop a deployment.
     pub fn fail_save(&mut self, failure: &dyn Fn() -> LocalServiceError) {
         self.retry_save_later();
-        self.saving.holds_pages = false;
-        for id in &std::mem::take(&mut self.saving.held_copies) {
+        self.saving.defers_pages = false;
+        for id in &std::mem::take(&mut self.saving.deferred_replicas) {
             self.own.release(id, None);
         }
-        self.release_what_has_waited();
+        self.publish_deferred();
         self.end_wait_for_save(failure);
         self.advance();
     }
@@ -212,19 +214,19 @@ impl AgentWrites {
         self.saving.due_at = Some(self.now() + SAVE_RETRY_AFTER);
     }
 
-    /// Keeps a copy, and the statements that came with it, from being published before they are saved.
-    pub(super) fn hold_until_saved(&mut self, id: &Key) {
+    /// Keeps a replica, and the statements that came with it, from being published before they are saved.
+    pub(super) fn defer_until_saved(&mut self, id: &Key) {
         self.saving.note_statement();
         if self.saving.has_disk {
             self.own.hold(id);
-            self.saving.held_copies.insert(id.clone());
+            self.saving.deferred_replicas.insert(id.clone());
         }
     }
 
     /// The pages that the node must publish now.
     pub(super) fn take_pages(&mut self) -> Vec<LedgerPage> {
         let mut pages = std::mem::take(&mut self.saving.saved_pages);
-        if !self.saving.are_pages_held() {
+        if !self.saving.are_pages_deferred() {
             pages.extend(self.ledger.take_due_pages());
         }
         pages
@@ -233,12 +235,12 @@ impl AgentWrites {
     pub(super) fn next_pages_at(&self) -> Option<Time> {
         match self.saving.has_saved_pages() {
             true => Some(Time::ZERO),
-            false => self.ledger.next_publication().filter(|_| !self.saving.are_pages_held()),
+            false => self.ledger.next_publication().filter(|_| !self.saving.are_pages_deferred()),
         }
     }
 
     /// What the data directory must hold about an instance, or about the member; `None` if nothing.
-    pub(super) fn saved_entry(&self, id: &Key) -> Option<SavedInstance> {
+    pub(super) fn saved_row(&self, id: &Key) -> Option<SavedInstance> {
         let mut saved = SavedInstance { id: id.clone(), ..SavedInstance::member() };
         saved.checks = match self.table.checks_of(Some(id).filter(|id| !id.is_member())) {
             Some(checks) => checks_of_clients(checks),
@@ -251,21 +253,23 @@ impl AgentWrites {
             saved.maintenance = changes.maintenance.clone();
             saved.set_weight = changes.weight;
         }
-        if let Some((own, entry)) = self.registered(id).filter(|(_, entry)| entry.origin == Origin::Client) {
+        if let Some((own, registration)) =
+            self.registered(id).filter(|(_, registration)| registration.origin == Origin::Client)
+        {
             let instance = Instance::clone(own.stated()).with_weight(own.weight()).published_at(self.own.address());
             saved.instance = Some(Rank::without_holder_mark(instance));
             saved.wildcards = Some(SavedWildcards::of(own.stated())).filter(SavedWildcards::has_any);
-            saved.external = entry.external.clone();
-            saved.warning_weight = entry.warning_weight;
+            saved.external = registration.external.clone();
+            saved.warning_weight = registration.warning_weight;
             saved.has_statements = own.is_shared();
         }
         (!saved.is_empty()).then_some(saved)
     }
 
-    fn release_what_has_waited(&mut self) {
-        let RunningSave { copies, pages, .. } = self.saving.running.take().unwrap_or_default();
-        for (id, record) in copies {
-            self.own.release(&id, self.saving.held_copies.contains(&id).then_some(record));
+    fn publish_deferred(&mut self) {
+        let RunningSave { replicas, pages, .. } = self.saving.running.take().unwrap_or_default();
+        for (id, record) in replicas {
+            self.own.release(&id, self.saving.deferred_replicas.contains(&id).then_some(record));
         }
         self.saving.saved_pages.extend(pages.into_iter().flatten());
     }

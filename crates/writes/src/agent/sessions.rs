@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::answers::Promise;
-use super::registering::CopyCause;
+use super::registering::ReplicaCause;
 use super::{AgentWrites, WriteTicket};
 use crate::error::LocalServiceError;
 use crate::lease::{Lease, lease_check_id};
@@ -26,7 +26,7 @@ pub struct RenewedSession {
 
 /// # Sessions
 impl AgentWrites {
-    /// Starts the time of a session anew, and takes over the instances that it has at other agents, or had at one that
+    /// Starts the time of a session anew, and moves here the instances that it has at other agents, or had at one that
     /// has stopped. `status_of` reads the status that the client has stated: the checks and the maintenance of an agent
     /// do not move along. Such an instance is withdrawn `deregister_after` after the session has run out.
     pub fn renew_session(
@@ -42,11 +42,11 @@ impl AgentWrites {
             self.renew_lease(id);
         }
         let mut promise = Promise::default();
-        for copy in renewal.moving {
-            let ttl = NamedLease::of(&copy).map_or(renewal.ttl, |named| named.ttl);
-            let status = status_of(&copy);
+        for replica in renewal.moving {
+            let ttl = NamedLease::of(&replica).map_or(renewal.ttl, |named| named.ttl);
+            let status = status_of(&replica);
             let lease = Lease { ttl, deregister_after };
-            match self.add_leased(copy.with_status(status), lease, CopyCause::TakeOver, rights) {
+            match self.add_leased(replica.with_status(status), lease, ReplicaCause::Move, rights) {
                 Ok(moved) => promise.records.extend(moved.records),
                 // A later registration here has replaced the instance.
                 Err(LocalServiceError::UnknownInstance { .. }) => {}
@@ -71,8 +71,8 @@ impl AgentWrites {
 
     /// Ends a session at all agents, and removes the instances that are still its own.
     pub fn close_session(&mut self, key: SessionKey, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
-        for copy in self.ledger.session_copies(key) {
-            rights.require_service(copy.instance.service())?;
+        for replica in self.ledger.session_replicas(key) {
+            rights.require_service(replica.instance.service())?;
         }
         self.state(&Key::member(), |ledger| ledger.close_session(key, rights.has_token))
     }
@@ -81,9 +81,9 @@ impl AgentWrites {
     /// so the operator's changes stay.
     pub fn release_session(&mut self, key: SessionKey) -> Result<WriteTicket, LocalServiceError> {
         self.state(&Key::member(), |ledger| {
-            let copies: Vec<_> = ledger.session_copies(key).map(|copy| copy.instance.unpack()).collect();
-            for copy in &copies {
-                ledger.supersede(copy);
+            let replicas: Vec<_> = ledger.session_replicas(key).map(|replica| replica.instance.unpack()).collect();
+            for replica in &replicas {
+                ledger.supersede(replica);
             }
             Ok(())
         })

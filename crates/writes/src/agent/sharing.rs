@@ -1,5 +1,5 @@
-//! Removals and operators' changes of shared instances, wherever their copies are, and what all statements require of
-//! the copies here.
+//! Removals and operators' changes of shared instances, wherever their replicas are, and what all statements require of
+//! the replicas here.
 
 use std::sync::Arc;
 
@@ -8,23 +8,24 @@ use super::changing::check_field;
 use super::{AgentWrites, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::error::LocalServiceError;
-use crate::ledger::{AgentLedger, CopyDuty, Removal, WriteRefusal, with_override};
+use crate::ledger::{AgentLedger, Removal, ReplicaAction, WriteRefusal, with_override};
 use crate::rights::WriteRights;
 use tidings_core::ledger::{CHANGES_MAX, Rank, Retention, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::own::{FieldChange, Maintenance, OperatorChanges};
 use tidings_core::records::{Instance, Key};
 
-/// The end of a maintenance is converted between clocks at each look, so it may differ by this much.
+/// The end of a maintenance is converted between clocks at each reconciliation, so it may differ by this much.
 const END_TOLERANCE_MS: u64 = 50;
 
-/// Which registrations a holder ends when it removes its copy.
+/// Which registrations a holder ends when it removes its replica.
 #[derive(Clone, Copy, Debug)]
 pub enum RemovalReach {
     /// All so far, seen or not.
     UntilNow,
-    /// None after the copy. A request that was passed on may arrive late, and its sender states a removal of its own.
-    ThisCopy,
+    /// None after the replica. A request that was passed on may arrive late, and its sender states a removal of its
+    /// own.
+    ThisReplica,
 }
 
 /// The removal of the id of this instance; none if it is not shared.
@@ -48,29 +49,29 @@ impl AgentWrites {
     ) -> Result<WriteTicket, LocalServiceError> {
         for removal in removals.iter().filter(|_| rights.limit.is_some()) {
             let mut removed = self.ledger.removed_by(removal);
-            removed.retain(|copy| copy.rank <= rank);
-            rights.require_copies(&removed)?;
+            removed.retain(|replica| replica.rank <= rank);
+            rights.require_replicas(&removed)?;
         }
         self.state(&Key::member(), |ledger| ledger.remove(removals, rank, rights.has_token))
     }
 
-    /// Makes an operator's change of the instance whose copy this is. Its holder need not be running.
+    /// Makes an operator's change of the instance whose replica this is. Its holder need not be running.
     pub fn state_change(
         &mut self,
-        copy: &Instance,
+        replica: &Instance,
         change: FieldChange,
         rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
-        rights.require_service(&copy.service)?;
+        rights.require_service(&replica.service)?;
         check_field(&change)?;
-        let id = SharedId::of(copy).ok_or_else(|| LocalServiceError::unknown(&copy.id))?;
-        self.ledger.change(&id, change, rights.has_token).map_err(|refusal| self.error_of(&copy.id, refusal))?;
+        let id = SharedId::of(replica).ok_or_else(|| LocalServiceError::unknown(&replica.id))?;
+        self.ledger.change(&id, change, rights.has_token).map_err(|refusal| self.error_of(&replica.id, refusal))?;
         self.saving.note_statement();
-        Ok(self.answer_after_duties(Promise { applied_to: Some(id), ..Promise::shared() }))
+        Ok(self.answer_after_reconciliation(Promise { applied_to: Some(id), ..Promise::shared() }))
     }
 
-    /// The record of this agent's copy; `None` unless it has a shared instance with this key.
-    pub fn shared_copy(&self, key: &Key) -> Option<Arc<Instance>> {
+    /// The record of this agent's replica; `None` unless it has a shared instance with this key.
+    pub fn shared_replica(&self, key: &Key) -> Option<Arc<Instance>> {
         self.registered(key).filter(|(own, _)| own.is_shared()).map(|(own, _)| self.own.record_of(own))
     }
 
@@ -89,7 +90,7 @@ impl AgentWrites {
     ) -> Result<WriteTicket, LocalServiceError> {
         write(&mut self.ledger).map_err(|refusal| self.error_of(key, refusal))?;
         self.saving.note_statement();
-        Ok(self.answer_after_duties(Promise::shared()))
+        Ok(self.answer_after_reconciliation(Promise::shared()))
     }
 
     pub(super) fn error_of(&self, key: &Key, refusal: WriteRefusal) -> LocalServiceError {
@@ -111,39 +112,39 @@ impl AgentWrites {
         }
     }
 
-    pub(super) fn removal_rank(&mut self, copy: &Instance, reach: RemovalReach) -> Result<Rank, LocalServiceError> {
+    pub(super) fn removal_rank(&mut self, replica: &Instance, reach: RemovalReach) -> Result<Rank, LocalServiceError> {
         let now = self.next_rank()?;
-        let current = SharedId::of(copy).and_then(|id| self.ledger.current(&id));
+        let current = SharedId::of(replica).and_then(|id| self.ledger.current(&id));
         Ok(match reach {
             RemovalReach::UntilNow => now,
-            RemovalReach::ThisCopy if current.is_some_and(|one| one.rank == Rank::of(copy)) => {
-                self.ledger.rank_to_remove(copy)
+            RemovalReach::ThisReplica if current.is_some_and(|one| one.rank == Rank::of(replica)) => {
+                self.ledger.rank_to_remove(replica)
             }
-            RemovalReach::ThisCopy => Rank::of(copy),
+            RemovalReach::ThisReplica => Rank::of(replica),
         })
     }
 
-    /// Withdraws and changes the next copies as the statements of all agents require.
-    pub(super) fn do_duties(&mut self) {
-        for key in self.ledger.take_due_copies() {
-            if let Some(copy) = self.shared_copy(&key) {
-                let duty = self.ledger.duty(&copy);
-                self.carry_out(&key, duty);
+    /// Withdraws and changes the next replicas as the statements of all agents require.
+    pub(super) fn reconcile_due(&mut self) {
+        for key in self.ledger.take_due_replicas() {
+            if let Some(replica) = self.shared_replica(&key) {
+                let action = self.ledger.reconcile(&replica);
+                self.apply_action(&key, action);
             }
         }
     }
 
-    pub(super) fn carry_out(&mut self, key: &Key, duty: CopyDuty) {
+    pub(super) fn apply_action(&mut self, key: &Key, action: ReplicaAction) {
         let revision = self.revision;
-        match duty {
-            CopyDuty::Serve(changes) => self.apply_changes(key, changes),
-            CopyDuty::Withdraw => {
+        match action {
+            ReplicaAction::Serve(changes) => self.apply_changes(key, changes),
+            ReplicaAction::Withdraw => {
                 tracing::debug!(target: SERVICES_LOG, id = %key, "withdrawn: it has ended, or has moved to another agent");
                 self.remove_instance(key);
             }
-            CopyDuty::Withhold => {
-                self.set_withheld(key, self.saved_entry(key));
-                let id = self.shared_copy(key).and_then(|copy| SharedId::of(&copy));
+            ReplicaAction::Withhold => {
+                self.set_withheld(key, self.saved_row(key));
+                let id = self.shared_replica(key).and_then(|replica| SharedId::of(&replica));
                 if let Some(id) = &id {
                     self.ledger.end_changes_of(id);
                 }
@@ -155,7 +156,7 @@ impl AgentWrites {
         }
     }
 
-    /// Gives a copy exactly these changes of an operator.
+    /// Gives a replica exactly these changes of an operator.
     fn apply_changes(&mut self, key: &Key, changes: OperatorChanges) {
         let Ok(mut next) = self.draft(key) else { return };
         let overridden = with_override(next.stated(), &changes);

@@ -1,4 +1,5 @@
-//! Keeps holds and stalls from emptying a service. The owner decides, so the result is the same at every interface.
+//! Keeps hold-downs of flapping checks, and stalls, from emptying a service. They take an instance out only while it
+//! has a *substitute*: another instance that can take its calls.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,20 +12,20 @@ use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
 /// A service is without an instance for at most this long after it has lost the last substitute.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const SCAN_EVERY: Duration = Duration::from_millis(100);
 
 /// The checks that are held or have found a stall, and when to look for their substitutes next.
 #[derive(Debug, Default)]
 pub(super) struct SubstituteWatch {
     checks: BTreeSet<Arc<str>>,
-    /// Those that the present look has not reached. Each may read a whole service, so a turn takes only a few.
+    /// Those that the present scan has not reached. Each may read a whole service, so a turn stands in forly a few.
     due: BTreeSet<Arc<str>>,
-    next_look_at: Time,
+    next_scan_at: Time,
 }
 
 impl SubstituteWatch {
     pub(super) fn next_due(&self) -> Option<Time> {
-        if self.due.is_empty() { (!self.checks.is_empty()).then_some(self.next_look_at) } else { Some(Time::ZERO) }
+        if self.due.is_empty() { (!self.checks.is_empty()).then_some(self.next_scan_at) } else { Some(Time::ZERO) }
     }
 }
 
@@ -44,7 +45,7 @@ impl AgentWrites {
         if self.substitutes.due.is_empty() {
             self.substitutes.due = std::mem::take(&mut self.substitutes.checks);
         }
-        self.substitutes.next_look_at = self.now() + LOOK_EVERY;
+        self.substitutes.next_scan_at = self.now() + SCAN_EVERY;
         let now = self.check_time();
         let unix_ms = self.unix_ms();
         for _ in 0..CHANGES_PER_TURN {

@@ -7,7 +7,7 @@ use super::*;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use crate::definition::{ExistingInstance, ServiceDefinition};
 use crate::lease::Lease;
-use crate::ledger::CopyDuty;
+use crate::ledger::ReplicaAction;
 use crate::rights::WriteRights;
 use crate::saved::{SavedCheck, SavedInstance};
 use tidings_core::identity::{IdentityName, InstancePolicy, RuleBook};
@@ -16,11 +16,11 @@ use tidings_core::ledger::metadata::ETCD_LEASE;
 use tidings_core::own::{FieldChange, Maintenance, OperatorChanges, OwnerKind};
 
 fn agent() -> AgentWrites {
-    AgentWrites::without_member("a", None)
+    AgentWrites::dummy("a", None)
 }
 
 fn restarted(instances: Vec<SavedInstance>) -> AgentWrites {
-    let mut writes = AgentWrites::without_member("a", Some(SavedFiles { instances, ..SavedFiles::default() }));
+    let mut writes = AgentWrites::dummy("a", Some(SavedFiles { instances, ..SavedFiles::default() }));
     while writes.restore_next().is_none() {}
     turn(&mut writes);
     writes.take_answers();
@@ -141,7 +141,7 @@ fn a_refused_request_changes_nothing_and_the_next_one_gets_what_was_saved() {
     let request = vec![of_program(definition("w", 1)), definition("x", CHECKS_MAX + 1)];
     let refused = writes.register_all(request, ExistingInstance::Refuse, &WriteRights::OPEN).unwrap_err();
     assert_eq!((refused.index, writes.revision(), turn(&mut writes)), (Some(1), 0, 0));
-    assert_eq!(writes.saved_entry(&w()), Some(kept));
+    assert_eq!(writes.saved_row(&w()), Some(kept));
     put(&mut writes, of_program(definition("w", 1))).unwrap();
     assert_eq!((level(&writes, "further"), writes.published(&w()).unwrap().weight), (Level::Passing, 0));
 }
@@ -159,9 +159,9 @@ fn an_instance_may_take_the_check_id_that_an_earlier_one_of_its_request_gives_up
 }
 
 #[test]
-fn a_copy_is_saved_then_published_and_then_answered_also_if_the_disk_fails() {
+fn a_replica_is_saved_then_published_and_then_answered_also_if_the_disk_fails() {
     for has_failed in [false, true] {
-        let mut writes = with_unsaved_copy();
+        let mut writes = with_unsaved_replica();
         assert!(writes.is_save_due() && writes.begin_save().instances.len() == 1);
         assert!(turn(&mut writes) == 0 && !writes.is_save_due());
         if has_failed {
@@ -176,18 +176,18 @@ fn a_copy_is_saved_then_published_and_then_answered_also_if_the_disk_fails() {
     }
 }
 
-/// An agent with a disk, whose registration of the copy `w` waits for its save.
-fn with_unsaved_copy() -> AgentWrites {
+/// An agent with a disk, whose registration of the replica `w` waits for its save.
+fn with_unsaved_replica() -> AgentWrites {
     let mut writes = restarted(Vec::new());
     writes.ledger.ledger.phase = MemberPhase::Ready;
-    let copy = definition("w", 0).instance.with_meta(ETCD_LEASE, "0/0");
-    assert!(writes.register_lasting(copy, Vec::new(), &WriteRights::OPEN).is_ok());
+    let replica = definition("w", 0).instance.with_meta(ETCD_LEASE, "0/0");
+    assert!(writes.register_lasting(replica, Vec::new(), &WriteRights::OPEN).is_ok());
     writes
 }
 
 #[test]
-fn the_drain_of_a_copy_that_waits_for_its_save_is_answered_once_it_is_published() {
-    let mut writes = with_unsaved_copy();
+fn the_drain_of_a_replica_that_waits_for_its_save_is_answered_once_it_is_published() {
+    let mut writes = with_unsaved_replica();
     let (drain, _) = writes.begin_drain(&w(), RemovalReach::UntilNow, &WriteRights::OPEN).unwrap();
     assert!(turn(&mut writes) == 0 && writes.take_answers().is_empty());
     writes.begin_save();
@@ -202,7 +202,7 @@ fn an_update_keeps_the_weight_that_another_agent_has_set_meanwhile() {
     put(&mut writes, definition("w", 0)).unwrap();
     let read = writes.stated(&w()).unwrap();
     let weight = Some(WeightOverride { weight: 7, instead_of: 1 });
-    writes.carry_out(&w(), CopyDuty::Serve(OperatorChanges { weight, ..OperatorChanges::default() }));
+    writes.apply_action(&w(), ReplicaAction::Serve(OperatorChanges { weight, ..OperatorChanges::default() }));
     assert!(writes.update(&read, read.clone().with_tag("v2"), &WriteRights::OPEN).is_ok());
     let record = writes.published(&w()).unwrap();
     assert_eq!((record.weight, record.tags.contains("v2")), (7, true));
@@ -238,8 +238,8 @@ fn a_lease_counts_from_the_answer_to_its_registration() {
 fn a_saved_instance_does_not_replace_one_that_the_program_holds() {
     let mut before = restarted(Vec::new());
     put(&mut before, definition("w", 0)).unwrap();
-    let saved = SavedFiles { instances: before.saved_entry(&w()).into_iter().collect(), ..SavedFiles::default() };
-    let mut writes = AgentWrites::without_member("a", Some(saved));
+    let saved = SavedFiles { instances: before.saved_row(&w()).into_iter().collect(), ..SavedFiles::default() };
+    let mut writes = AgentWrites::dummy("a", Some(saved));
     writes.own.put(writes.own.successor(Arc::new(definition("w", 0).instance), OwnerKind::Program, 1));
     while writes.restore_next().is_none() {}
     assert_eq!((writes.own.get(&w()).unwrap().owner, writes.ids().count()), (OwnerKind::Program, 0));
@@ -308,13 +308,13 @@ fn a_weight_set_by_hand_outlives_a_restart_until_the_configuration_says_another(
     put(&mut before, configured(1)).unwrap();
     assert!(before.set(&w(), FieldChange::Weight(0), &WriteRights::OPEN).is_ok());
     let weight_after = |said| {
-        let mut writes = restarted(before.saved_entry(&w()).into_iter().collect());
+        let mut writes = restarted(before.saved_row(&w()).into_iter().collect());
         put(&mut writes, configured(said)).unwrap();
         writes.published(&w()).unwrap().weight
     };
     assert_eq!((weight_after(1), weight_after(5)), (0, 5));
     assert!(before.set(&w(), FieldChange::Weight(1), &WriteRights::OPEN).is_ok());
-    let saved = before.saved_entry(&w()).unwrap().set_weight;
+    let saved = before.saved_row(&w()).unwrap().set_weight;
     assert_eq!(saved, Some(WeightOverride { weight: 1, instead_of: 1 }), "clients may have another default");
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::answers::Promise;
-use super::registering::CopyCause;
+use super::registering::ReplicaCause;
 use super::{AgentWrites, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::entry_definition::EntryDefinition;
@@ -12,24 +12,24 @@ use crate::error::LocalServiceError;
 use crate::rights::WriteRights;
 use crate::saved::SavedInstance;
 use tidings_core::effect::Report;
-use tidings_core::ledger::{KnownCopy, Rank, SharedId};
+use tidings_core::ledger::{Rank, Replica, SharedId};
 use tidings_core::node::Node;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 
-/// How often an agent looks whether clients have written withheld ids, and tells the log of new ones.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// The time between two scans for withheld ids that clients have written since.
+const SCAN_EVERY: Duration = Duration::from_secs(1);
 
-/// A look takes this many entries, so that it never holds up the member.
-const LOOKED_AT_ONCE: usize = 1_024;
+/// The batch size of one scan, small enough not to hold up the member.
+const SCAN_BATCH: usize = 1_024;
 
 #[derive(Default, Debug)]
 pub(super) struct Withholding {
     pub(super) entries: BTreeMap<Key, SavedInstance>,
     unsaved: BTreeSet<Key>,
-    /// An entry that the log has not told of.
-    pub(super) untold: Option<Key>,
-    next_look_at: Time,
+    /// An entry that is not logged yet.
+    pub(super) unlogged: Option<Key>,
+    next_scan_at: Time,
     next_key: Option<Key>,
 }
 
@@ -42,7 +42,7 @@ impl Withholding {
 
 /// # Withheld entries
 impl AgentWrites {
-    /// The entries that were probably removed while this agent was out of touch, or whose holder was revoked.
+    /// The entries that were probably removed while this agent was away, or whose holder was revoked.
     pub fn withheld(&self) -> impl Iterator<Item = &SavedInstance> {
         self.withholding.entries.values()
     }
@@ -51,7 +51,7 @@ impl AgentWrites {
     pub fn register_withheld(&mut self, id: &Key, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
         let entry = self.withholding.entries.get(id).ok_or_else(|| LocalServiceError::unknown(id))?;
         entry.instance.iter().try_for_each(|instance| self.check_token(instance, rights))?;
-        let promise = self.add_saved(entry.clone(), CopyCause::Registration, rights)?;
+        let promise = self.add_saved(entry.clone(), ReplicaCause::Registration, rights)?;
         Ok(self.answer_after_save(promise))
     }
 
@@ -66,7 +66,7 @@ impl AgentWrites {
         match entry {
             Some(entry) => {
                 self.withholding.entries.insert(id.clone(), entry);
-                self.withholding.untold = Some(id.clone());
+                self.withholding.unlogged = Some(id.clone());
             }
             None => drop(self.withholding.entries.remove(id)),
         }
@@ -76,7 +76,7 @@ impl AgentWrites {
         }
     }
 
-    /// Call this before the ledger reads the reports, which take the copies away.
+    /// Call this before the ledger reads the reports, which take the replicas away.
     pub(super) fn withhold_entries_of_revoked(&mut self, node: &Node, reports: &[Report]) {
         for report in reports {
             let Report::Down { owner, instance, .. } = report else { continue };
@@ -85,32 +85,32 @@ impl AgentWrites {
             }
             let record = instance.unpack();
             if self.ledger.end_entry_of_revoked(*owner, &record) {
-                self.withhold_copy_of_other(&KnownCopy::new(*owner, instance.clone(), &record));
+                self.withhold_replica_of_other(&Replica::new(*owner, instance.clone(), &record));
             }
         }
     }
 
-    pub(super) fn withhold_copy_of_other(&mut self, copy: &KnownCopy) {
-        let entry = EntryDefinition::of(copy).unwrap_or_default().into_entry(&copy.instance.unpack());
-        self.set_withheld(copy.instance.id(), Some(entry));
+    pub(super) fn withhold_replica_of_other(&mut self, replica: &Replica) {
+        let entry = EntryDefinition::of(replica).unwrap_or_default().into_entry(&replica.instance.unpack());
+        self.set_withheld(replica.instance.id(), Some(entry));
     }
 
     /// Drops the entries whose id a client has registered or removed since, and warns of new ones.
     pub(super) fn follow_withheld(&mut self) {
-        if self.withholding.entries.is_empty() || self.now() < self.withholding.next_look_at {
+        if self.withholding.entries.is_empty() || self.now() < self.withholding.next_scan_at {
             return;
         }
-        self.withholding.next_look_at = self.now() + LOOK_EVERY;
+        self.withholding.next_scan_at = self.now() + SCAN_EVERY;
         let first = self.withholding.next_key.take().unwrap_or_else(Key::member);
         let mut entries = self.withholding.entries.range(first..).map(|(_, entry)| entry);
-        let decided = entries.by_ref().take(LOOKED_AT_ONCE).filter(|entry| self.is_decided_by_client(entry));
+        let decided = entries.by_ref().take(SCAN_BATCH).filter(|entry| self.is_decided_by_client(entry));
         let decided: Vec<_> = decided.map(|entry| entry.id.clone()).collect();
         self.withholding.next_key = entries.next().map(|entry| entry.id.clone());
         for id in &decided {
             self.set_withheld(id, None);
         }
         let count = self.withholding.entries.len();
-        if let Some(id) = self.withholding.untold.take().filter(|_| count > 0) {
+        if let Some(id) = self.withholding.unlogged.take().filter(|_| count > 0) {
             tracing::warn!(target: SERVICES_LOG, such_as = %id, "{count} instances are withheld: they were probably \
                 removed while this agent was out of touch, or their holder was revoked; `tidings withheld` lists \
                 them, `tidings withheld register` registers them again, and `tidings withheld discard` erases them");
@@ -122,7 +122,8 @@ impl AgentWrites {
         let Some((id, rank)) = entry.instance.as_ref().and_then(|one| Some((SharedId::of(one)?, Rank::of(one)))) else {
             return false;
         };
-        let is_served = |copy: &KnownCopy| copy.rank > rank || (copy.rank == rank && copy.holder != self.own.me());
+        let is_served =
+            |replica: &Replica| replica.rank > rank || (replica.rank == rank && replica.holder != self.own.me());
         self.ledger.current(&id).is_some_and(is_served) || self.ledger.is_removed_by_client(&id, rank)
     }
 }

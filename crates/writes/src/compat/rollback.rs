@@ -1,25 +1,25 @@
-//! Before 0.1.3, an operator's change was saved only in the copy. This turns such changes into statements.
+//! Before 0.1.3, an operator's change was saved only in the replica. This turns such changes into statements.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::ledger::{AgentLedger, CopyDuty};
+use crate::ledger::{AgentLedger, ReplicaAction};
 use tidings_core::ledger::{Claim, LearnedFrom, Rank, RankedStatement, Retention, SharedId};
 use tidings_core::own::OperatorChanges;
 use tidings_core::records::Instance;
 
 impl AgentLedger {
-    /// Like [`restore`](Self::restore), for a copy that an earlier release has saved. A journal of statements is then
-    /// from before a rollback: the copy has later changes, and the agent was not away for as long as the journal says.
-    pub(crate) fn restore_from_earlier_release(&mut self, instance: &Instance) -> CopyDuty {
+    /// Like [`restore`](Self::restore), for a replica that an earlier release has saved. A journal of statements is
+    /// then from before a rollback: the replica has later changes, and the agent was not away for as long as the
+    /// journal says.
+    pub(crate) fn restore_from_earlier_release(&mut self, instance: &Instance) -> ReplicaAction {
         self.restore_with_changes(instance, true)
     }
 
-    /// States the changes that were saved only with the copy.
+    /// States the changes that were saved only with the replica.
     pub(crate) fn state_saved_changes(&mut self, id: &SharedId, instance: &Instance, is_journal_outdated: bool) {
-        let is_outdated = |statement: &RankedStatement| {
-            is_journal_outdated && self.old_holders.saved_changes.contains(&statement.rank)
-        };
+        let is_outdated =
+            |statement: &RankedStatement| is_journal_outdated && self.compat.saved_changes.contains(&statement.rank);
         let outdated = self.ledger.store.about(id.clone()).filter(|one| is_outdated(one));
         let rank = outdated.map(|one| one.rank).fold(Rank::of(instance), Rank::max);
         let mut unstated = self.unstated_changes(id, instance, rank.edited());
@@ -31,22 +31,22 @@ impl AgentLedger {
         }
     }
 
-    /// Where the changes that a copy has applied differ from the statements, what those would have to say with this
-    /// rank. Earlier releases change a copy without a statement.
-    pub(crate) fn unstated_changes(&self, id: &SharedId, copy: &Instance, rank: Rank) -> Vec<RankedStatement> {
-        let applied = OperatorChanges::of(copy);
-        let stated = self.ledger.changes_for(copy);
+    /// Where the changes that a replica has applied differ from the statements, what those would have to say with this
+    /// rank. Earlier releases change a replica without a statement.
+    pub(crate) fn unstated_changes(&self, id: &SharedId, replica: &Instance, rank: Rank) -> Vec<RankedStatement> {
+        let applied = OperatorChanges::of(replica);
+        let stated = self.ledger.changes_for(replica);
         let reason = |changes: &OperatorChanges| changes.maintenance.as_ref().map(|one| Arc::clone(&one.reason));
         let weight = applied.weight.filter(|set| set.weight != set.instead_of);
         let differences = [
             (!stated.has_weight_of(&applied)).then_some(Claim::Weight(weight)),
             (reason(&applied) != reason(&stated)).then(|| self.maintenance_claim(applied.maintenance.as_ref(), rank)),
-            stated.overridden_status(copy).map(|_| Claim::Override(applied.status)),
+            stated.overridden_status(replica).map(|_| Claim::Override(applied.status)),
         ];
         differences
             .into_iter()
             .flatten()
-            .map(|claim| RankedStatement::new(id, rank, Retention::of(copy), claim))
+            .map(|claim| RankedStatement::new(id, rank, Retention::of(replica), claim))
             .collect()
     }
 }

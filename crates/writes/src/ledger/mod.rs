@@ -1,37 +1,37 @@
 //! The half of the [ledger](tidings_core::ledger) that only an agent has.
 //!
 //! - `writes`, `sessions`: the requests of its clients
-//! - `holding`: what it must do with its own copies; `details`: an override in the JSON of a protocol
-//! - `keeping`: which agents publish a statement; `publishing`, `pages`: the records that carry it
+//! - `reconciling`: what it must do with its own replicas; `details`: an override in the JSON of a protocol
+//! - `retention`: which agents publish a statement; `publishing`, `pages`: the records that carry it
 //! - `entries`: the instances without a lease, which outlast their holder
-//! - `contact`, `doubts`: an agent that was out of touch; `saving`: the data directory
+//! - `version_vectors`, `unconfirmed`: an agent that is stale; `saving`: the data directory
 
-mod contact;
 mod details;
-mod doubts;
 mod entries;
-mod holding;
-mod keeping;
 mod pages;
 mod publishing;
+mod reconciling;
+mod retention;
 mod saving;
 mod sessions;
 #[cfg(test)]
 mod tests;
+mod unconfirmed;
+mod version_vectors;
 mod writes;
 
 use std::ops::Deref;
 
 pub(crate) use details::with_override;
-pub use holding::{CopyDuty, GOSSIP_WAIT};
+pub use reconciling::{GOSSIP_WAIT, ReplicaAction};
 pub use saving::SavedStatement;
 pub use sessions::{SESSIONS_MAX, SessionRefusal};
 pub use writes::{Removal, WriteRefusal};
 
-use crate::compat::OldHolders;
+use crate::compat::EarlierReleases;
 use tidings_core::effect::Report;
 use tidings_core::ledger::{
-    AgentContact, Claim, IdSpace, KnownCopy, Ledger, LedgerRole, RankedStatement, SharedId, StatementSlot,
+    Claim, IdSpace, Ledger, LedgerRole, RankedStatement, Replica, SharedId, StatementSlot, SyncState,
 };
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
@@ -42,14 +42,14 @@ pub struct AgentLedger {
     pub(crate) ledger: Ledger,
     has_disk: bool,
     was_keeper: bool,
-    contact: contact::Contact,
-    doubts: doubts::StartDoubts,
+    sync: version_vectors::VectorTracking,
+    unconfirmed: unconfirmed::UnconfirmedReplicas,
     entries: entries::LastingEntries,
-    holding: holding::Holding,
+    reconciling: reconciling::Reconciling,
     publishing: publishing::Publishing,
     saving: saving::Saving,
     sessions: sessions::LocalSessions,
-    pub(crate) old_holders: OldHolders,
+    pub(crate) compat: EarlierReleases,
 }
 
 impl AgentLedger {
@@ -60,28 +60,28 @@ impl AgentLedger {
             ledger,
             has_disk: saved.is_some(),
             was_keeper: false,
-            contact: contact::Contact::default(),
-            doubts: doubts::StartDoubts::default(),
+            sync: version_vectors::VectorTracking::default(),
+            unconfirmed: unconfirmed::UnconfirmedReplicas::default(),
             entries: entries::LastingEntries::default(),
-            holding: holding::Holding::default(),
+            reconciling: reconciling::Reconciling::default(),
             publishing: publishing::Publishing::default(),
             saving: saving::Saving::default(),
             sessions: sessions::LocalSessions::default(),
-            old_holders: OldHolders::default(),
+            compat: EarlierReleases::default(),
         };
         started.restore_statements(saved.unwrap_or_default());
         started
     }
 
-    /// The copies that count of all ids with this prefix.
-    pub fn current_with_prefix(&self, prefix: &SharedId) -> Vec<KnownCopy> {
-        self.copies.ids_with_prefix(prefix).filter_map(|id| self.current(id)).cloned().collect()
+    /// The replicas that count of all ids with this prefix.
+    pub fn current_with_prefix(&self, prefix: &SharedId) -> Vec<Replica> {
+        self.replicas.ids_with_prefix(prefix).filter_map(|id| self.current(id)).cloned().collect()
     }
 
-    /// The copies that count of the ids that have this key at `holder`, or at any agent. This searches all ids.
-    pub fn current_with_key(&self, key: &Key, holder: Option<NodeId>) -> Vec<KnownCopy> {
-        let is_meant = |copy: &KnownCopy| copy.instance.id() == key && holder.is_none_or(|id| id == copy.holder);
-        let ids = self.copies.all().filter(|(_, copies)| copies.iter().any(is_meant));
+    /// The replicas that count of the ids that have this key at `holder`, or at any agent. This searches all ids.
+    pub fn current_with_key(&self, key: &Key, holder: Option<NodeId>) -> Vec<Replica> {
+        let is_meant = |replica: &Replica| replica.instance.id() == key && holder.is_none_or(|id| id == replica.holder);
+        let ids = self.replicas.all().filter(|(_, replicas)| replicas.iter().any(is_meant));
         ids.filter_map(|(id, _)| self.current(id)).cloned().collect()
     }
 
@@ -91,7 +91,7 @@ impl AgentLedger {
         let stated = self.store.starting_at(prefix).take_while(|one| one.subject.starts_with(prefix));
         stated.filter(|one| one.claim == Claim::HolderAway).any(|away| {
             let history = self.history(&away.subject);
-            history.copies.is_empty() && !history.ends_rank(away.rank)
+            history.replicas.is_empty() && !history.ends_rank(away.rank)
         })
     }
 
@@ -124,20 +124,20 @@ impl LedgerRole for AgentLedger {
         &mut self.ledger
     }
 
-    fn remembers_departed_copies(&self) -> bool {
+    fn remembers_departed_replicas(&self) -> bool {
         true
     }
 
     fn before_reports(&mut self, reports: &[Report]) {
-        self.follow_contact();
+        self.advance_period();
         self.follow_unranked_entries(reports);
     }
 
     fn before_showing(&mut self, id: &SharedId) {
         self.derive_statements(id);
         self.follow_entry(id);
-        self.look_for_strays(id);
-        self.plan_duties(id);
+        self.find_strays(id);
+        self.plan_reconciliation(id);
     }
 
     fn after_learning(&mut self, slot: &StatementSlot) {
@@ -147,16 +147,16 @@ impl LedgerRole for AgentLedger {
         self.follow_statement(slot);
     }
 
-    fn after_contact(&mut self, agent: NodeId, contact: Option<AgentContact>) {
-        self.read_contact(agent, contact);
+    fn after_sync_state(&mut self, agent: NodeId, sync: Option<SyncState>) {
+        self.read_sync_state(agent, sync);
     }
 
-    fn after_forgetting(&mut self, statement: &RankedStatement, was_ended: bool, ids: &[SharedId]) {
+    fn after_collection(&mut self, statement: &RankedStatement, was_ended: bool, ids: &[SharedId]) {
         self.note_unsaved(&statement.slot());
         self.unpublish(&statement.slot());
-        self.follow_forgetting(statement, was_ended);
+        self.follow_collection(statement, was_ended);
         for id in ids {
-            self.look_at_own_copies(id);
+            self.schedule_own_replicas(id);
         }
     }
 
@@ -169,22 +169,22 @@ impl LedgerRole for AgentLedger {
     }
 
     fn after_higher_horizon(&mut self) {
-        self.review_doubts();
+        self.recheck_unconfirmed();
     }
 
-    fn take_wish_for_review(&mut self) -> bool {
+    fn take_gc_request(&mut self) -> bool {
         let is_keeper = self.is_keeper();
         let has_new_role = std::mem::replace(&mut self.was_keeper, is_keeper) != is_keeper;
-        self.old_holders.has_news |= has_new_role;
+        self.compat.has_changed |= has_new_role;
         has_new_role
     }
 
-    fn review(&mut self, slot: &StatementSlot) {
-        self.review_statement(slot);
+    fn collect_if_expired(&mut self, slot: &StatementSlot) {
+        self.renew_or_collect(slot);
     }
 
-    fn after_review(&mut self) {
-        self.end_doubts_if_due();
+    fn after_gc(&mut self) {
+        self.confirm_all_if_due();
         self.follow_lead();
         self.publishing.release_shrunk_pages();
     }

@@ -104,7 +104,7 @@ impl OwnPages {
             while numbers.next_if(is_full).is_some() {}
             match numbers.peek() {
                 Some(number) => self.place(*number, slot, units),
-                // The next review tries again.
+                // The next pass of garbage collection tries again.
                 None => drop(self.places.remove(&slot)),
             }
         }

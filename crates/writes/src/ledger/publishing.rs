@@ -1,4 +1,4 @@
-//! Gives out the pages of this agent.
+//! Publishes the pages of this agent, in batches.
 
 use std::time::Duration;
 
@@ -67,8 +67,8 @@ impl AgentLedger {
             let horizons_us = self.horizons.latest_us;
             let header = LedgerHeader { clock_us, horizons_us, has_disk: self.has_disk };
             self.publishing.published_clock_us = Some(clock_us);
-            let contact = Some(self.contact.own.clone());
-            pages.push(LedgerPage { number: HEADER_PAGE, header: Some(header), contact, statements: Vec::new() });
+            let sync = Some(self.sync.own.clone());
+            pages.push(LedgerPage { number: HEADER_PAGE, header: Some(header), sync, statements: Vec::new() });
         }
         for number in self.publishing.pages.take_due() {
             let kept = self.publishing.pages.slots_on(number).filter_map(|slot| self.ledger.store.at(slot));

@@ -7,25 +7,26 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::AgentLedger;
-use super::holding::CopyDuty;
+use super::reconciling::ReplicaAction;
 use tidings_core::journal::JournalEntry;
 use tidings_core::ledger::{
-    AgentContact, LearnedFrom, Rank, RankedStatement, Retention, SeenWrites, SharedId, StatementSlot,
+    LearnedFrom, Rank, RankedStatement, Retention, SharedId, StatementSlot, SyncState, VersionVector,
 };
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;
 
-/// The keys of the entries with the [`SavedClock`] and the [`SavedContact`].
+/// The keys of the rows with the [`SavedClock`] and the [`SavedSyncState`].
 const CLOCK_KEY: &str = "clock";
-const CONTACT_KEY: &str = "contact";
+const SYNC_STATE_KEY: &str = "contact";
 
-/// A smaller lead of the hybrid clock over the wall clock is not saved.
+/// A smaller lead of the hybrid logical clock over the wall clock is not saved.
 const LEAD_MIN_US: u64 = 1_000_000;
 
-/// The most that a saved lead moves the hybrid clock on. A wall clock that was far behind may be right at the start.
+/// The most that a saved lead moves the hybrid logical clock on. A wall clock that was far behind may be right at the
+/// start.
 const STOP_COUNTED_MAX_US: u64 = 30 * 24 * 3_600 * 1_000_000;
 
-/// An entry of the journal of statements. Agents of 0.1.3 pass over those with a copy or a contact.
+/// A row of the journal of statements. Agents of 0.1.3 pass over those with a replica or a sync state.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub struct SavedStatement {
     key: String,
@@ -36,10 +37,10 @@ pub struct SavedStatement {
     kept_since_us: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     clock: Option<SavedClock>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    copy: Option<Box<SavedCopy>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    contact: Option<SavedContact>,
+    #[serde(rename = "copy", skip_serializing_if = "Option::is_none")]
+    replica: Option<Box<SavedReplica>>,
+    #[serde(rename = "contact", skip_serializing_if = "Option::is_none")]
+    sync: Option<SavedSyncState>,
 }
 
 impl JournalEntry for SavedStatement {
@@ -54,23 +55,23 @@ struct SavedClock {
     horizons_us: [u64; 2],
     /// The time of the latest statement that the agent has found on a page of another one.
     informed_until_us: u64,
-    /// How far the hybrid clock was ahead of the wall clock. With that, it goes on while the agent is stopped.
+    /// How far the hybrid logical clock was ahead of the wall clock. With that, it goes on while the agent is stopped.
     #[serde(skip_serializing_if = "Option::is_none")]
     lead_us: Option<u64>,
 }
 
-/// Another agent's copy of an instance without a lease.
+/// Another agent's replica of an instance without a lease.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-struct SavedCopy {
+struct SavedReplica {
     holder: NodeId,
     instance: Instance,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-struct SavedContact {
-    own: AgentContact,
+struct SavedSyncState {
+    own: SyncState,
     /// The writes that do not count as seen yet.
-    recent: SeenWrites,
+    recent: VersionVector,
 }
 
 /// What is not saved yet.
@@ -79,7 +80,7 @@ pub(crate) struct Saving {
     unsaved: BTreeSet<StatementSlot>,
     unsaved_entries: BTreeSet<SharedId>,
     is_clock_unsaved: bool,
-    is_contact_saved: bool,
+    is_sync_state_saved: bool,
     saved_lead_us: u64,
     has_registered: bool,
 }
@@ -87,38 +88,38 @@ pub(crate) struct Saving {
 impl AgentLedger {
     /// Takes in the content of the journal, once.
     pub(super) fn restore_statements(&mut self, mut saved: Vec<SavedStatement>) {
-        let clock = saved.iter().find_map(|entry| entry.clock);
+        let clock = saved.iter().find_map(|row| row.clock);
         if let Some(clock) = clock {
             self.restore_clock(clock);
         }
-        if let Some(SavedContact { own, recent }) = saved.iter_mut().find_map(|entry| entry.contact.take()) {
-            self.contact.own = own;
-            self.contact.recent[0] = recent;
-            self.old_holders.has_saved_contact = true;
+        if let Some(SavedSyncState { own, recent }) = saved.iter_mut().find_map(|row| row.sync.take()) {
+            self.sync.own = own;
+            self.sync.recent[0] = recent;
+            self.compat.has_saved_vector = true;
         }
         let joined_with: Vec<_> = self.ledger.store.after(None).map(|kept| kept.statement.slot()).collect();
         for slot in &joined_with {
             self.note_unsaved(slot);
             self.follow_statement(slot);
         }
-        for entry in saved {
-            if let Some(SavedCopy { holder, instance }) = entry.copy.map(|copy| *copy) {
+        for row in saved {
+            if let Some(SavedReplica { holder, instance }) = row.replica.map(|replica| *replica) {
                 self.ledger.remember(holder, &instance);
                 if let Some(id) = SharedId::of(&instance) {
                     self.entries.note_known(id, Some(Arc::new(instance.clone()).into()));
                 }
             }
-            let Some(statement) = entry.statement else { continue };
-            let kept_since_us = entry.kept_since_us.unwrap_or(statement.rank.time_us);
+            let Some(statement) = row.statement else { continue };
+            let kept_since_us = row.kept_since_us.unwrap_or(statement.rank.time_us);
             // The time without this agent does not count. All agents may have been stopped.
             let age_us = clock.map_or(0, |clock| clock.time_us.saturating_sub(kept_since_us));
             self.note_unsaved(&statement.slot());
-            self.old_holders.saved_changes.extend(statement.claim.is_change().then_some(statement.rank));
+            self.compat.saved_changes.extend(statement.claim.is_change().then_some(statement.rank));
             self.role().learn(statement, LearnedFrom::Disk, Duration::from_micros(age_us));
         }
-        self.review_doubts();
+        self.recheck_unconfirmed();
         self.ledger.show_all_again();
-        self.ledger.review_now();
+        self.ledger.run_gc_soon();
     }
 
     fn restore_clock(&mut self, clock: SavedClock) {
@@ -127,37 +128,37 @@ impl AgentLedger {
         let latest_us = clock.time_us.saturating_add(STOP_COUNTED_MAX_US);
         self.ledger.observe(with_lead_us.unwrap_or(0).clamp(clock.time_us, latest_us));
         self.role().note_informed(clock.informed_until_us);
-        self.doubts.knew_until_us = Some(clock.horizons_us.map(|horizon| horizon.max(clock.informed_until_us)));
+        self.unconfirmed.knew_until_us = Some(clock.horizons_us.map(|horizon| horizon.max(clock.informed_until_us)));
         for one in Retention::BOTH {
             self.role().raise_horizon(one, clock.horizons_us[one as usize]);
         }
     }
 
-    /// Takes in a copy from the data directory, as it would be published. It keeps its rank, so it wins over nothing
+    /// Takes in a replica from the data directory, as it would be published. It keeps its rank, so it wins over nothing
     /// that was written since. Returns what the agent must do with it.
-    pub(crate) fn restore(&mut self, instance: &Instance) -> CopyDuty {
-        self.doubts.restored.insert(instance.id.clone(), instance.registered_at);
+    pub(crate) fn restore(&mut self, instance: &Instance) -> ReplicaAction {
+        self.unconfirmed.restored.insert(instance.id.clone(), instance.registered_at);
         self.restore_with_changes(instance, false)
     }
 
-    pub(crate) fn restore_with_changes(&mut self, instance: &Instance, is_journal_outdated: bool) -> CopyDuty {
+    pub(crate) fn restore_with_changes(&mut self, instance: &Instance, is_journal_outdated: bool) -> ReplicaAction {
         let rank = Rank::of(instance);
         self.ledger.observe(rank.time_us);
         self.note_registration();
         if let Some(id) = SharedId::of(instance).filter(|_| Retention::of(instance) == Retention::Lasting) {
-            for returned in &mut self.contact.returned {
-                returned.remove(&id);
+            for resurrected in &mut self.sync.resurrected {
+                resurrected.remove(&id);
             }
             self.entries.note_known(id, None);
         }
-        if let (CopyDuty::Serve(_), Some(id)) = (self.duty(instance), SharedId::of(instance)) {
+        if let (ReplicaAction::Serve(_), Some(id)) = (self.reconcile(instance), SharedId::of(instance)) {
             self.state_saved_changes(&id, instance, is_journal_outdated);
         }
-        let duty = self.duty(instance);
-        if let Some(id) = SharedId::of(instance).filter(|_| !matches!(duty, CopyDuty::Serve(_))) {
+        let action = self.reconcile(instance);
+        if let Some(id) = SharedId::of(instance).filter(|_| !matches!(action, ReplicaAction::Serve(_))) {
             self.follow_entry(&id);
         }
-        duty
+        action
     }
 
     /// Whether [`take_unsaved`](Self::take_unsaved) returns something.
@@ -165,29 +166,29 @@ impl AgentLedger {
         self.saving.is_clock_unsaved
     }
 
-    /// The entries of the journal that have changed since the last call, by key. `None` removes one.
+    /// The rows of the journal that have changed since the last call, by key. `None` removes one.
     pub fn take_unsaved(&mut self) -> Vec<(String, Option<SavedStatement>)> {
         if !std::mem::take(&mut self.saving.is_clock_unsaved) {
             return Vec::new();
         }
         let unsaved = std::mem::take(&mut self.saving.unsaved);
-        let mut entries: Vec<_> = unsaved.iter().map(|slot| (slot.text(), self.entry_to_save(slot))).collect();
+        let mut rows: Vec<_> = unsaved.iter().map(|slot| (slot.text(), self.statement_to_save(slot))).collect();
         let ids = std::mem::take(&mut self.saving.unsaved_entries);
-        entries.extend(ids.iter().map(|id| self.copy_to_save(id)));
+        rows.extend(ids.iter().map(|id| self.replica_to_save(id)));
         let clock = self.clock_to_save();
         self.saving.saved_lead_us = clock.lead_us.unwrap_or(0);
         let mut last = vec![SavedStatement { key: CLOCK_KEY.into(), clock: Some(clock), ..SavedStatement::default() }];
-        if !std::mem::replace(&mut self.saving.is_contact_saved, true) {
-            let mut recent = self.contact.recent[0].clone();
-            recent.merge(&self.contact.recent[1]);
-            let contact = Some(SavedContact { own: self.contact.own.clone(), recent });
-            last.push(SavedStatement { key: CONTACT_KEY.into(), contact, ..SavedStatement::default() });
+        if !std::mem::replace(&mut self.saving.is_sync_state_saved, true) {
+            let mut recent = self.sync.recent[0].clone();
+            recent.merge(&self.sync.recent[1]);
+            let sync = Some(SavedSyncState { own: self.sync.own.clone(), recent });
+            last.push(SavedStatement { key: SYNC_STATE_KEY.into(), sync, ..SavedStatement::default() });
         }
-        entries.extend(last.into_iter().map(|entry| (entry.key.clone(), Some(entry))));
-        entries
+        rows.extend(last.into_iter().map(|row| (row.key.clone(), Some(row))));
+        rows
     }
 
-    fn entry_to_save(&self, slot: &StatementSlot) -> Option<SavedStatement> {
+    fn statement_to_save(&self, slot: &StatementSlot) -> Option<SavedStatement> {
         let kept = self.ledger.store.at(slot)?;
         let left = kept.needed_until.since(self.ledger.clock.now());
         let spent = self.ledger.bounds.kept(kept.statement.retention).saturating_sub(left);
@@ -196,13 +197,14 @@ impl AgentLedger {
         Some(SavedStatement { key: slot.text(), statement, kept_since_us, ..SavedStatement::default() })
     }
 
-    fn copy_to_save(&self, id: &SharedId) -> (String, Option<SavedStatement>) {
+    fn replica_to_save(&self, id: &SharedId) -> (String, Option<SavedStatement>) {
         let key = format!("{}.copy", id.hashed());
-        let entry = self.entry_of_other(id).map(|copy| {
-            let saved = SavedCopy { holder: copy.holder, instance: Arc::unwrap_or_clone(copy.instance.unpack()) };
-            SavedStatement { key: key.clone(), copy: Some(Box::new(saved)), ..SavedStatement::default() }
+        let row = self.entry_of_other(id).map(|replica| {
+            let saved =
+                SavedReplica { holder: replica.holder, instance: Arc::unwrap_or_clone(replica.instance.unpack()) };
+            SavedStatement { key: key.clone(), replica: Some(Box::new(saved)), ..SavedStatement::default() }
         });
-        (key, entry)
+        (key, row)
     }
 
     pub(super) fn note_unsaved_entry(&mut self, id: &SharedId) {
@@ -212,8 +214,8 @@ impl AgentLedger {
         }
     }
 
-    pub(super) fn note_unsaved_contact(&mut self) {
-        self.saving.is_contact_saved = false;
+    pub(super) fn note_unsaved_sync_state(&mut self) {
+        self.saving.is_sync_state_saved = false;
         self.note_unsaved_clock();
     }
 
@@ -235,7 +237,7 @@ impl AgentLedger {
         self.saving.is_clock_unsaved |= self.has_disk;
     }
 
-    /// The first registration creates the journal. Without one, a start takes the copies for those of an old release.
+    /// The first registration creates the journal. Without one, a start takes the replicas for those of an old release.
     pub(crate) fn note_registration(&mut self) {
         if !std::mem::replace(&mut self.saving.has_registered, true) {
             self.note_unsaved_clock();
@@ -243,7 +245,7 @@ impl AgentLedger {
     }
 
     fn clock_to_save(&self) -> SavedClock {
-        let (horizons_us, informed_until_us) = match self.knowledge_in_doubt_us() {
+        let (horizons_us, informed_until_us) = match self.knowledge_to_save_us() {
             Some(known_us) => ([0; 2], known_us),
             None => (self.horizons.latest_us, self.horizons.informed_until_us),
         };

@@ -1,13 +1,13 @@
 //! Sessions: the lease of a client, with which all its instances end.
 //!
-//! A session has no record of its own. Each of its instances names it, so any agent can resume it from their copies.
+//! A session has no record of its own. Each of its instances names it, so any agent can resume it from their replicas.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::AgentLedger;
 use super::writes::WriteRefusal;
-use tidings_core::ledger::{Claim, IdSpace, KnownCopy, RankedStatement, Retention, SessionKey, SharedId};
+use tidings_core::ledger::{Claim, IdSpace, RankedStatement, Replica, Retention, SessionKey, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::own::OperatorChanges;
 use tidings_core::records::{Instance, Key};
@@ -36,9 +36,9 @@ pub(crate) struct SessionRenewal {
     pub(crate) ttl: Duration,
     /// When it was renewed.
     pub(crate) at: Time,
-    /// The agent's own copies, whose leases start anew.
+    /// The agent's own replicas, whose leases start anew.
     pub(crate) held: Vec<Key>,
-    /// The instances to [take over](AgentLedger::take_over), each with the weight that its client has registered.
+    /// The instances to [move here](AgentLedger::move_here), each with the weight that its client has registered.
     pub(crate) moving: Vec<Instance>,
 }
 
@@ -51,7 +51,7 @@ struct LocalSession {
     ttl: Duration,
     /// `None` if the session has ended with its connection.
     renewed_at: Option<Time>,
-    /// When a client asked for the session here, by the hybrid clock. It may choose the id of a closed one.
+    /// When a client asked for the session here, by the hybrid logical clock. It may choose the id of a closed one.
     opened_us: u64,
     /// Whether its client has been at another agent since the last renewal here.
     has_moved: bool,
@@ -68,8 +68,8 @@ impl LocalSession {
 }
 
 impl LocalSessions {
-    /// Notes where the copy that counts is.
-    pub(crate) fn note_holder(&mut self, winner: &KnownCopy, me: NodeId) {
+    /// Notes where the replica that counts is.
+    pub(crate) fn note_holder(&mut self, winner: &Replica, me: NodeId) {
         if let Some(session) = winner.session().and_then(|key| self.of(key.space).get_mut(&key.id)) {
             session.has_moved |= winner.holder != me;
         }
@@ -118,10 +118,13 @@ impl AgentLedger {
         session.renewed_at = Some(at);
         session.has_moved = false;
         let mut renewal = SessionRenewal { ttl, at, held: Vec::new(), moving: Vec::new() };
-        for id in self.ledger.copies.ids_of_session(key) {
-            let Some(current) = self.ledger.current(id).filter(|copy| copy.session() == Some(key)) else { continue };
-            // A senior copy at a silent holder would make this agent withdraw its own when that holder is back.
-            let senior = self.ledger.copies.of(id).iter().max_by_key(|copy| copy.seniority()).unwrap_or(current);
+        for id in self.ledger.replicas.ids_of_session(key) {
+            let Some(current) = self.ledger.current(id).filter(|replica| replica.session() == Some(key)) else {
+                continue;
+            };
+            // A senior replica at a silent holder would make this agent withdraw its own when that holder is back.
+            let senior =
+                self.ledger.replicas.of(id).iter().max_by_key(|replica| replica.seniority()).unwrap_or(current);
             if senior.is_at(self.ledger.me, current.instance.id()) {
                 renewal.held.push(current.instance.id().clone());
                 continue;
@@ -135,13 +138,13 @@ impl AgentLedger {
         Ok(renewal)
     }
 
-    /// Lets a session run out now, unless it was renewed after `at`. Returns the agent's own copies that run out.
+    /// Lets a session run out now, unless it was renewed after `at`. Returns the agent's own replicas that run out.
     pub(crate) fn expire_session(&mut self, key: SessionKey, at: Time) -> Vec<Key> {
         match self.sessions.of(key.space).get_mut(&key.id) {
             Some(session) if session.renewed_at <= Some(at) => session.renewed_at = None,
             _ => return Vec::new(),
         }
-        self.own_copies_of(key).map(|copy| copy.instance.id().clone()).collect()
+        self.own_replicas_of(key).map(|replica| replica.instance.id().clone()).collect()
     }
 
     /// Ends a session at all agents, with the instances that are still its own.
@@ -150,34 +153,34 @@ impl AgentLedger {
     /// The agent takes no writes now, or a holder forbids it.
     pub(crate) fn close_session(&mut self, key: SessionKey, has_token: bool) -> Result<(), WriteRefusal> {
         let rank = self.next_rank()?;
-        let copies: Vec<_> = self.session_copies(key).cloned().collect();
-        let has_token = self.check_rights(&copies, has_token)?;
+        let replicas: Vec<_> = self.session_replicas(key).cloned().collect();
+        let has_token = self.check_rights(&replicas, has_token)?;
         let closed = RankedStatement::new(&key.subject(), rank, Retention::Brief, Claim::SessionClosed(key));
         self.state(RankedStatement { has_token, ..closed });
-        for copy in &copies {
-            let instance = copy.instance.unpack();
+        for replica in &replicas {
+            let instance = replica.instance.unpack();
             self.supersede(&instance);
-            // Agents behind a partition may have an operator's change of the id, and will never see this copy.
+            // Agents behind a partition may have an operator's change of the id, and will never see this replica.
             let has_room = |id: &SharedId| self.ledger.store.about(id.clone()).count() < CLOSINGS_STATED_MAX;
             if let Some(id) = SharedId::of(&instance).filter(|id| has_room(id) && self.may_state_sessions_ahead()) {
-                self.state(RankedStatement::new(&id, copy.rank, Retention::Brief, Claim::InSession(Some(key))));
+                self.state(RankedStatement::new(&id, replica.rank, Retention::Brief, Claim::InSession(Some(key))));
             }
         }
         self.sessions.of(key.space).entry(key.id).and_modify(|session| session.renewed_at = None);
         Ok(())
     }
 
-    /// The copies that count of a session's instances, at all agents.
-    pub fn session_copies(&self, key: SessionKey) -> impl Iterator<Item = &KnownCopy> {
-        let current = self.ledger.copies.ids_of_session(key).filter_map(|id| self.ledger.current(id));
-        current.filter(move |copy| copy.session() == Some(key))
+    /// The replicas that count of a session's instances, at all agents.
+    pub fn session_replicas(&self, key: SessionKey) -> impl Iterator<Item = &Replica> {
+        let current = self.ledger.replicas.ids_of_session(key).filter_map(|id| self.ledger.current(id));
+        current.filter(move |replica| replica.session() == Some(key))
     }
 
     /// The TTL of a session that can be used, here or at another agent. One that has run out can be used until its
     /// instances are withdrawn.
     pub fn session_ttl(&self, key: SessionKey) -> Option<Duration> {
         let here = self.running_session(key).map(|session| session.ttl);
-        here.or_else(|| Some(self.session_copies(key).next()?.lease?.ttl))
+        here.or_else(|| Some(self.session_replicas(key).next()?.lease?.ttl))
     }
 
     /// How long a session lasts without a renewal. For one that is renewed at another agent, that is its whole TTL.
@@ -186,8 +189,8 @@ impl AgentLedger {
         if self.sessions.at(key).is_some_and(|session| !session.has_moved) {
             return here;
         }
-        let elsewhere = self.session_copies(key).find(|copy| copy.is_renewed() || copy.has_departed());
-        elsewhere.and_then(|copy| Some(copy.lease?.ttl)).or(here)
+        let elsewhere = self.session_replicas(key).find(|replica| replica.is_served() || replica.has_departed());
+        elsewhere.and_then(|replica| Some(replica.lease?.ttl)).or(here)
     }
 
     /// Whether this agent knows that the session cannot be used any more.
@@ -221,12 +224,14 @@ impl AgentLedger {
     fn is_session_closed(&self, key: SessionKey) -> bool {
         let opened_us = self.sessions.at(key).map_or(0, |session| session.opened_us);
         let is_closed = self.ledger.store.about(key.subject()).any(|closed| closed.rank.time_us > opened_us);
-        is_closed && self.session_copies(key).next().is_none()
+        is_closed && self.session_replicas(key).next().is_none()
     }
 
-    fn own_copies_of(&self, key: SessionKey) -> impl Iterator<Item = &KnownCopy> {
-        let copies = self.ledger.copies.ids_of_session(key).flat_map(|id| self.ledger.copies.of(id));
-        copies.filter(move |copy| copy.holder == self.ledger.me && !copy.has_departed() && copy.session() == Some(key))
+    fn own_replicas_of(&self, key: SessionKey) -> impl Iterator<Item = &Replica> {
+        let replicas = self.ledger.replicas.ids_of_session(key).flat_map(|id| self.ledger.replicas.of(id));
+        replicas.filter(move |replica| {
+            replica.holder == self.ledger.me && !replica.has_departed() && replica.session() == Some(key)
+        })
     }
 
     /// The session, which is opened if it is new here. Sessions that have ended are removed only to make room.
@@ -235,7 +240,7 @@ impl AgentLedger {
         if self.sessions.of(space).len() >= SESSIONS_MAX && self.sessions.at(key).is_none() {
             // Only a client of etcd holds a session that has no instances, and needs an agent to remember that.
             let is_needed = |key| {
-                self.own_copies_of(key).next().is_some()
+                self.own_replicas_of(key).next().is_some()
                     || (space == IdSpace::Etcd && self.running_session(key).is_some())
             };
             let ids = self.sessions.0[&space].keys().copied();

@@ -70,14 +70,14 @@ fn registered(ledger: &mut AgentLedger, name: &str, lease: i64) -> Instance {
 }
 
 /// Returns what the view is told.
-fn see(ledger: &mut AgentLedger, owner: NodeId, copy: &Instance) -> Vec<Report> {
-    let mut reports = vec![Report::Up { owner, instance: Arc::new(copy.clone()).into() }];
+fn see(ledger: &mut AgentLedger, owner: NodeId, replica: &Instance) -> Vec<Report> {
+    let mut reports = vec![Report::Up { owner, instance: Arc::new(replica.clone()).into() }];
     ledger.role().follow(&mut reports);
     reports
 }
 
-fn lose(ledger: &mut AgentLedger, owner: NodeId, copy: &Instance, reason: GoneReason) {
-    ledger.role().follow(&mut vec![Report::Down { owner, instance: Arc::new(copy.clone()).into(), reason }]);
+fn lose(ledger: &mut AgentLedger, owner: NodeId, replica: &Instance, reason: GoneReason) {
+    ledger.role().follow(&mut vec![Report::Down { owner, instance: Arc::new(replica.clone()).into(), reason }]);
 }
 
 fn remove(ledger: &mut AgentLedger, name: &str, retention: Retention) {
@@ -113,27 +113,27 @@ fn only_the_keepers_go_on_publishing_a_removal_and_all_forget_it_in_time() {
 }
 
 #[test]
-fn a_removal_stays_while_its_copy_is_in_view_or_may_run_behind_a_partition() {
-    let copy = registered(&mut agent(1), "web/1", 7);
+fn a_removal_stays_while_its_replica_is_in_view_or_may_run_behind_a_partition() {
+    let replica = registered(&mut agent(1), "web/1", 7);
     let mut all = [agent(2)];
-    see(&mut all[0], NodeId(1), &copy);
+    see(&mut all[0], NodeId(1), &replica);
     remove(&mut all[0], "web/1", Retention::Brief);
     run(&mut all, 3 * BRIEF_KEPT);
-    lose(&mut all[0], NodeId(1), &copy, GoneReason::Forgotten);
+    lose(&mut all[0], NodeId(1), &replica, GoneReason::Forgotten);
     run(&mut all, LASTING_KEPT / 2);
-    assert!(see(&mut all[0], NodeId(1), &copy).is_empty());
+    assert!(see(&mut all[0], NodeId(1), &replica).is_empty());
 }
 
 #[test]
 fn a_start_doubts_a_lease_or_what_0_1_3_has_saved_only_if_a_removal_was_forgotten_meanwhile() {
-    let serve = CopyDuty::Serve(OperatorChanges::default());
+    let serve = ReplicaAction::Serve(OperatorChanges::default());
     for (forgotten, expected) in [
         (None, [serve.clone(), serve.clone()]),
-        (Some(Retention::Brief), [serve.clone(), CopyDuty::Withdraw]),
-        (Some(Retention::Lasting), [CopyDuty::Withhold, serve.clone()]),
+        (Some(Retention::Brief), [serve.clone(), ReplicaAction::Withdraw]),
+        (Some(Retention::Lasting), [ReplicaAction::Withhold, serve.clone()]),
     ] {
         let mut all = [agent(1), agent(2)];
-        let copies = [registered(&mut all[0], "web/lasting", 0), registered(&mut all[0], "web/leased", 7)];
+        let replicas = [registered(&mut all[0], "web/lasting", 0), registered(&mut all[0], "web/leased", 7)];
         remove(&mut all[1], "web/seen", Retention::Lasting);
         run(&mut all, Duration::from_secs(1));
         let mut disk = saved(&mut all[0]);
@@ -147,19 +147,19 @@ fn a_start_doubts_a_lease_or_what_0_1_3_has_saved_only_if_a_removal_was_forgotte
         run(&mut all[1..], 2 * LASTING_KEPT);
         all[0] = started(1, 2 * LASTING_KEPT, disk);
         run(&mut all, Duration::from_secs(1));
-        assert_eq!(copies.map(|copy| all[0].restore(&copy)), expected, "{forgotten:?}");
+        assert_eq!(replicas.map(|replica| all[0].restore(&replica)), expected, "{forgotten:?}");
     }
 }
 
 #[test]
 fn an_entry_that_was_removed_before_its_holder_restored_it_is_not_counted() {
     let mut all = [agent(1), agent(2)];
-    let copy = registered(&mut all[0], "web/1", 0);
-    see(&mut all[1], NodeId(1), &copy);
+    let replica = registered(&mut all[0], "web/1", 0);
+    see(&mut all[1], NodeId(1), &replica);
     remove(&mut all[1], "web/1", Retention::Lasting);
     all[0] = agent(1);
     run(&mut all, Duration::from_secs(1));
-    assert_eq!((all[0].restore(&copy), all[0].entries_len()), (CopyDuty::Withdraw, 0));
+    assert_eq!((all[0].restore(&replica), all[0].entries_len()), (ReplicaAction::Withdraw, 0));
 }
 
 /// Lets periods pass in which the ledgers are in touch. Only short steps count for that.
@@ -173,9 +173,9 @@ fn catch_up(ledgers: &mut [AgentLedger]) {
 fn after_a_long_cut_only_the_entry_is_withheld_that_the_other_side_has_seen_and_removed() {
     let mut all = [agent(1), agent(2)];
     let [removed, kept] = ["web/removed", "web/kept"].map(|name| registered(&mut all[0], name, 0));
-    for copy in [&removed, &kept] {
-        see(&mut all[1], NodeId(1), copy);
-        lose(&mut all[1], NodeId(1), copy, GoneReason::Forgotten);
+    for replica in [&removed, &kept] {
+        see(&mut all[1], NodeId(1), replica);
+        lose(&mut all[1], NodeId(1), replica, GoneReason::Forgotten);
     }
     remove(&mut all[1], "web/removed", Retention::Lasting);
     let new = registered(&mut all[0], "web/new", 0);
@@ -185,15 +185,18 @@ fn after_a_long_cut_only_the_entry_is_withheld_that_the_other_side_has_seen_and_
         run(side, 2 * LASTING_KEPT);
         side[0].publishing.renew_header();
     }
-    for copy in [&removed, &kept, &new] {
-        see(&mut all[1], NodeId(1), copy);
+    for replica in [&removed, &kept, &new] {
+        see(&mut all[1], NodeId(1), replica);
     }
     run(&mut all, Duration::from_secs(1));
-    let serve = CopyDuty::Serve(OperatorChanges::default());
-    assert_eq!([removed, kept, new].map(|copy| all[0].duty(&copy)), [CopyDuty::Withhold, serve.clone(), serve]);
-    assert!(all.iter().all(|ledger| ledger.contact.own.was_out_of_touch));
+    let serve = ReplicaAction::Serve(OperatorChanges::default());
+    assert_eq!(
+        [removed, kept, new].map(|replica| all[0].reconcile(&replica)),
+        [ReplicaAction::Withhold, serve.clone(), serve]
+    );
+    assert!(all.iter().all(|ledger| ledger.sync.own.is_stale));
     catch_up(&mut all);
-    assert!(all.iter().all(|ledger| !ledger.contact.own.was_out_of_touch));
+    assert!(all.iter().all(|ledger| !ledger.sync.own.is_stale));
 }
 
 #[test]
@@ -219,10 +222,10 @@ fn the_lead_of_a_clock_that_was_ahead_goes_on_while_the_agent_is_stopped() {
 #[test]
 fn a_change_lasts_as_long_as_its_instance_and_a_while_longer() {
     let mut all = [agent(1)];
-    let copy = registered(&mut all[0], "web/1", 7);
+    let replica = registered(&mut all[0], "web/1", 7);
     all[0].change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
     run(&mut all, 5 * BRIEF_KEPT);
-    lose(&mut all[0], NodeId(1), &copy, GoneReason::Withdrawn);
+    lose(&mut all[0], NodeId(1), &replica, GoneReason::Withdrawn);
     run(&mut all, BRIEF_KEPT / 2);
     assert!(all[0].changes_for(&key("web/1", 8)).weight.is_some());
     run(&mut all, BRIEF_KEPT);
@@ -236,10 +239,10 @@ fn the_revocation_by_a_predecessor_never_ends_a_change() {
     all[0].change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
     registered(&mut all[0], "web/1", 8);
     all[0].close_session(SessionKey { space: IdSpace::Etcd, id: 7 }, false).unwrap();
-    let copy = registered(&mut all[0], "web/1", 9);
+    let replica = registered(&mut all[0], "web/1", 9);
     for _ in 0..30 {
         run(&mut all, BRIEF_KEPT / 10);
-        assert!(all[0].changes_for(&copy).weight.is_some());
+        assert!(all[0].changes_for(&replica).weight.is_some());
     }
 }
 
@@ -250,22 +253,22 @@ fn a_change_behind_a_partition_outlasts_its_session_if_the_successor_has_registe
     all[0].change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
     registered(&mut all[1], "web/1", 8);
     all[1].close_session(SessionKey { space: IdSpace::Etcd, id: 7 }, false).unwrap();
-    let copy = registered(&mut all[1], "web/1", 8);
-    see(&mut all[0], NodeId(2), &copy);
+    let replica = registered(&mut all[1], "web/1", 8);
+    see(&mut all[0], NodeId(2), &replica);
     run(&mut all, Duration::from_secs(1));
-    assert!(all.iter().all(|ledger| ledger.changes_for(&copy).weight.is_some()));
+    assert!(all.iter().all(|ledger| ledger.changes_for(&replica).weight.is_some()));
 }
 
 /// After a cut, a closing can arrive before the news that another session had the id by then.
 #[test]
-fn an_old_ending_that_is_dropped_does_not_end_a_later_change_for_good() {
+fn an_old_tombstone_that_is_dropped_does_not_end_a_later_change_for_good() {
     let mut ledger = agent(1);
     let old = RankedStatement::new(&id("web/1"), ledger.next_rank().unwrap(), Retention::Brief, Claim::Superseded);
     ledger.role().learn(old.clone(), LearnedFrom::OtherAgent, Duration::ZERO);
     registered(&mut ledger, "web/1", 7);
     ledger.change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
     ledger.close_session(SessionKey { space: IdSpace::Etcd, id: 7 }, false).unwrap();
-    ledger.role().forget(&old.slot());
+    ledger.role().collect(&old.slot());
     assert!(!ledger.store.about(id("web/1")).any(|one| one.claim.is_end_of_change()));
 }
 
@@ -296,7 +299,7 @@ fn a_session_that_came_and_went_behind_a_partition_ends_an_earlier_change() {
 }
 
 #[test]
-fn a_removal_without_a_token_does_not_end_a_guarded_copy_that_it_has_not_seen() {
+fn a_removal_without_a_token_does_not_end_a_guarded_replica_that_it_has_not_seen() {
     let mut guarded = key("web/1", 0).with_meta(metadata::GUARDED, "");
     agent(1).register(&mut guarded).unwrap();
     let mut open = agent(2);
@@ -323,7 +326,7 @@ fn at_the_limits_the_oldest_removals_go_and_nothing_is_refused() {
     assert!(ledger.statements_len() <= 2 * REMOVALS_MAX + 1_000);
     assert!(ledger.store.after(None).all(|kept| ledger.publishing.has(&kept.statement.slot())));
     assert!(matches!(ledger.horizons.latest_us, [(1..), (1..)]));
-    assert_eq!(ledger.duty(&in_view), CopyDuty::Withdraw);
+    assert_eq!(ledger.reconcile(&in_view), ReplicaAction::Withdraw);
     assert_eq!(ledger.register(&mut key("web/new", 0)), Ok(()));
     assert_eq!(ledger.register(&mut key("web/new", 7)).and(ledger.register(&mut key("web/lasting", 0))), Ok(()));
 }
@@ -339,17 +342,17 @@ fn deletions_of_unknown_keys_cause_no_refusal_and_no_doubt() {
 
 #[test]
 fn an_agent_knows_of_an_entry_that_cannot_be_taken_on_and_whose_holder_had_left_before_its_start() {
-    let copy = Rank::without_holder_mark(registered(&mut agent(1), "web/1", 0));
+    let replica = Rank::without_holder_mark(registered(&mut agent(1), "web/1", 0));
     let mut all = [agent(2), agent(3)];
-    see(&mut all[0], NodeId(1), &copy);
-    lose(&mut all[0], NodeId(1), &copy, GoneReason::OwnerLeft);
+    see(&mut all[0], NodeId(1), &replica);
+    lose(&mut all[0], NodeId(1), &replica, GoneReason::OwnerLeft);
     run(&mut all, LASTING_KEPT / 2);
-    assert!(all[1].has_unseen_key(&copy.id));
-    assert!(!all[0].has_unseen_key(&copy.id) && !all[1].has_unseen_key(&Key::from("web/")));
+    assert!(all[1].has_unseen_key(&replica.id));
+    assert!(!all[0].has_unseen_key(&replica.id) && !all[1].has_unseen_key(&Key::from("web/")));
     remove(&mut all[1], "web/1", Retention::Brief);
     for _ in 0..20 {
         run(&mut all, LASTING_KEPT / 10);
-        assert!(all.iter().all(|ledger| !ledger.has_unseen_key(&copy.id)));
+        assert!(all.iter().all(|ledger| !ledger.has_unseen_key(&replica.id)));
     }
     assert!(all.iter().all(|ledger| ledger.statements_len() == 0));
 }
@@ -366,7 +369,7 @@ fn an_entry_of_an_old_agent_is_stray_only_if_it_was_removed_while_it_was_away() 
             ledger.remove(&[Removal::Prefix(SharedId::prefix_of_node("db", None))], rank, false).unwrap();
         }
         see(&mut ledger, NodeId(1), &entry);
-        assert_eq!(ledger.stray_copies().len(), usize::from(is_removed));
+        assert_eq!(ledger.stray_replicas().len(), usize::from(is_removed));
         lose(&mut ledger, NodeId(1), &entry, GoneReason::Withdrawn);
     }
 }
@@ -374,12 +377,12 @@ fn an_entry_of_an_old_agent_is_stray_only_if_it_was_removed_while_it_was_away() 
 #[test]
 fn a_change_that_was_taken_back_after_a_rollback_does_not_return() {
     let mut before = agent(1);
-    let copy = registered(&mut before, "web/1", 0);
+    let replica = registered(&mut before, "web/1", 0);
     before.change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
     let disk = saved(&mut before);
-    let unchanged = CopyDuty::Serve(OperatorChanges::default());
-    assert_ne!(started(1, BRIEF_KEPT, disk.clone()).restore(&copy), unchanged);
-    assert_eq!(started(1, BRIEF_KEPT, disk).restore_from_earlier_release(&copy), unchanged);
+    let unchanged = ReplicaAction::Serve(OperatorChanges::default());
+    assert_ne!(started(1, BRIEF_KEPT, disk.clone()).restore(&replica), unchanged);
+    assert_eq!(started(1, BRIEF_KEPT, disk).restore_from_earlier_release(&replica), unchanged);
 }
 
 #[test]
@@ -389,22 +392,22 @@ fn the_end_of_an_old_registration_is_kept_for_its_whole_time_over_a_restart() {
     before.supersede(&old);
     let mut all = [started(2, 2 * LASTING_KEPT, saved(&mut before))];
     run(&mut all, LASTING_KEPT / 2);
-    assert_eq!(all[0].duty(&old), CopyDuty::Withdraw);
+    assert_eq!(all[0].reconcile(&old), ReplicaAction::Withdraw);
 }
 
 #[test]
 fn a_timed_maintenance_keeps_its_length_when_a_fast_clock_joins() {
     let minute = Duration::from_secs(60);
     let mut first = agent(1);
-    let copy = registered(&mut first, "web/1", 0);
+    let replica = registered(&mut first, "web/1", 0);
     let half_an_hour = Maintenance { reason: "disk".into(), until_ms: Some(BEGIN_US / 1_000 + 1_800_000) };
     first.change(&id("web/1"), FieldChange::Maintenance(Some(half_an_hour)), false).unwrap();
     let mut all = [first, started(2, 60 * minute, Vec::new())];
     run(&mut all, minute);
     run(&mut all, 28 * minute);
-    assert!(all.iter().all(|ledger| ledger.changes_for(&copy).maintenance.is_some()));
+    assert!(all.iter().all(|ledger| ledger.changes_for(&replica).maintenance.is_some()));
     run(&mut all, 5 * minute);
-    assert!(all.iter().all(|ledger| ledger.changes_for(&copy).maintenance.is_none()));
+    assert!(all.iter().all(|ledger| ledger.changes_for(&replica).maintenance.is_none()));
 }
 
 #[test]
@@ -421,12 +424,12 @@ fn the_journal_has_the_format_that_later_releases_must_read() {
     assert_eq!((&entries[0]["statement"], &entries[1]["clock"]), (&statement, &clock));
     assert_eq!(entries[0]["kept_since_us"], BEGIN_US + 2);
     let recent = serde_json::json!([[1, { "seen_us": BEGIN_US + 1, "forgotten_us": 0 }]]);
-    let contact = serde_json::json!({ "own": { "seen": [], "was_out_of_touch": false }, "recent": recent });
-    assert_eq!(entries[2]["contact"], contact);
-    let copy = registered(&mut agent(2), "web/2", 0);
-    see(&mut ledger, NodeId(2), &copy);
+    let sync = serde_json::json!({ "own": { "seen": [], "was_out_of_touch": false }, "recent": recent });
+    assert_eq!(entries[2]["contact"], sync);
+    let replica = registered(&mut agent(2), "web/2", 0);
+    see(&mut ledger, NodeId(2), &replica);
     let entries = serde_json::to_value(saved(&mut ledger)).unwrap();
-    assert_eq!(entries[0]["copy"], serde_json::json!({ "holder": 2, "instance": copy }));
+    assert_eq!(entries[0]["copy"], serde_json::json!({ "holder": 2, "instance": replica }));
 }
 
 /// Lets a ledger learn the write with this time. `kind` chooses what it says.
@@ -435,9 +438,9 @@ fn arrive(ledger: &mut AgentLedger, time: usize, kind: u8) {
     let session = SessionKey { space: IdSpace::Etcd, id: i64::from(kind % 3) };
     let (subject, claim) = match kind {
         0..3 => {
-            let mut copy = key("web/1", session.id);
-            rank.write(&mut copy);
-            return drop(see(ledger, NodeId(100 + time as u64), &copy));
+            let mut replica = key("web/1", session.id);
+            rank.write(&mut replica);
+            return drop(see(ledger, NodeId(100 + time as u64), &replica));
         }
         3 => (id("web/1"), Claim::Removed),
         4..6 => (session.subject(), Claim::SessionClosed(session)),
@@ -460,7 +463,7 @@ proptest! {
         let result = |order: Vec<usize>| {
             let mut ledger = agent(1);
 for time in order { arrive(&mut ledger, time, kinds[time]); }
-            ledger.current(&id("web/1")).map(|copy| (copy.rank, ledger.changes_for(&copy.instance.unpack())))
+            ledger.current(&id("web/1")).map(|replica| (replica.rank, ledger.changes_for(&replica.instance.unpack())))
         };
         prop_assert_eq!(result(order), result((0..8).collect()));
     }
@@ -483,6 +486,6 @@ for time in order { arrive(&mut ledger, time, kinds[time]); }
         see(&mut ledger, NodeId(2), &odd);
         run(std::slice::from_mut(&mut ledger), BRIEF_KEPT);
         let other = registered(&mut ledger, "other/1", 0);
-        prop_assert_eq!(ledger.duty(&other), CopyDuty::Serve(OperatorChanges::default()));
+        prop_assert_eq!(ledger.reconcile(&other), ReplicaAction::Serve(OperatorChanges::default()));
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::AgentLedger;
 use tidings_core::ledger::metadata::GUARDED;
 use tidings_core::ledger::{
-    CHANGES_MAX, Claim, KnownCopy, LearnedFrom, MemberPhase, Rank, RankedStatement, Retention, SharedId,
+    CHANGES_MAX, Claim, LearnedFrom, MemberPhase, Rank, RankedStatement, Replica, Retention, SharedId,
     StatedMaintenance, StatementClass, WeightOverride,
 };
 use tidings_core::membership::NodeId;
@@ -52,7 +52,7 @@ impl AgentLedger {
         }
     }
 
-    /// Ranks a new registration. The agent must save the copy before it publishes it: the other agents drop the
+    /// Ranks a new registration. The agent must save the replica before it publishes it: the other agents drop the
     /// registrations that it replaces.
     ///
     /// # Errors
@@ -62,8 +62,8 @@ impl AgentLedger {
         let rank = self.next_rank()?;
         rank.write(instance);
         let id = SharedId::of(instance).ok_or(WriteRefusal::NotRegistered)?;
-        self.succeed(&id, instance)?;
-        // Agents of 0.1.2 order copies by this time alone. It leaves room for a take-over that this agent has not seen.
+        self.check_replacement(&id, instance)?;
+        // Agents of 0.1.2 order replicas by this time alone. It leaves room for a move that this agent has not seen.
         instance.registered_at = self.ledger.clock.unix_ms().max(self.last_held_since_ms(&id).saturating_add(2));
         rank.write(instance);
         self.end_outdated_changes(&id, instance, rank);
@@ -71,10 +71,10 @@ impl AgentLedger {
         if Retention::of(instance) == Retention::Brief {
             self.end_entries_up_to(&id, just_before);
         }
-        if !self.ledger.copies.of(&id).is_empty() {
-            let new = KnownCopy::new(self.ledger.me, Arc::new(instance.clone()).into(), instance);
-            let copies: Vec<_> = self.ledger.copies.of(&id).iter().cloned().chain([new]).collect();
-            let sessions = self.unstated_sessions(&id, &self.ledger.store.history(&id, &copies));
+        if !self.ledger.replicas.of(&id).is_empty() {
+            let new = Replica::new(self.ledger.me, Arc::new(instance.clone()).into(), instance);
+            let replicas: Vec<_> = self.ledger.replicas.of(&id).iter().cloned().chain([new]).collect();
+            let sessions = self.unstated_sessions(&id, &self.ledger.store.history(&id, &replicas));
             for statement in sessions {
                 self.state(statement);
             }
@@ -82,23 +82,24 @@ impl AgentLedger {
         Ok(())
     }
 
-    /// Prepares this agent's copy of a registration whose client now renews it here. The rank stays, so the copy wins
-    /// only over the other copies of the same registration.
+    /// Prepares this agent's replica of a registration whose client now renews it here. The rank stays, so the replica
+    /// wins only over the other replicas of the same registration.
     ///
     /// # Errors
     /// [`WriteRefusal::NotRegistered`] if the registration no longer counts.
-    pub(crate) fn take_over(&mut self, instance: &mut Instance) -> Result<(), WriteRefusal> {
+    pub(crate) fn move_here(&mut self, instance: &mut Instance) -> Result<(), WriteRefusal> {
         self.next_rank()?;
         let rank = Rank::of(instance);
-        let id = SharedId::of(instance).filter(|id| self.ledger.current(id).is_some_and(|copy| copy.rank == rank));
+        let id =
+            SharedId::of(instance).filter(|id| self.ledger.current(id).is_some_and(|replica| replica.rank == rank));
         let id = id.ok_or(WriteRefusal::NotRegistered)?;
-        self.succeed(&id, instance)?;
+        self.check_replacement(&id, instance)?;
         instance.registered_at = self.last_held_since_ms(&id).saturating_add(1);
         rank.write(instance);
         Ok(())
     }
 
-    /// Ranks an edit that the holder makes of its copy. It wins over no write that the holder has not seen.
+    /// Ranks an edit that the holder makes of its replica. It wins over no write that the holder has not seen.
     ///
     /// # Errors
     /// [`WriteRefusal::NotRegistered`] if the registration no longer counts.
@@ -106,13 +107,13 @@ impl AgentLedger {
         self.next_rank()?;
         let rank = Rank::of(instance);
         let current = SharedId::of(instance).and_then(|id| self.ledger.current(&id));
-        current.filter(|copy| copy.rank <= rank).ok_or(WriteRefusal::NotRegistered)?;
+        current.filter(|replica| replica.rank <= rank).ok_or(WriteRefusal::NotRegistered)?;
         rank.edited().write(instance);
         Ok(())
     }
 
-    /// The copies that count of the ids that a removal names.
-    pub fn removed_by(&self, removal: &Removal) -> Vec<KnownCopy> {
+    /// The replicas that count of the ids that a removal names.
+    pub fn removed_by(&self, removal: &Removal) -> Vec<Replica> {
         match removal {
             Removal::Id(id, _) => self.ledger.current(id).into_iter().cloned().collect(),
             Removal::Prefix(prefix) => self.current_with_prefix(prefix),
@@ -130,7 +131,7 @@ impl AgentLedger {
             let statement = self.removal_statement(removal, rank);
             let has_token = self.check_rights(&removed, has_token)?;
             let is_precaution =
-                statement.retention == Retention::Lasting && removed.iter().all(|copy| copy.lease.is_some());
+                statement.retention == Retention::Lasting && removed.iter().all(|replica| replica.lease.is_some());
             Ok(RankedStatement { has_token, is_precaution, ..statement })
         });
         for statement in checked.collect::<Result<Vec<_>, _>>()? {
@@ -139,14 +140,14 @@ impl AgentLedger {
         Ok(())
     }
 
-    /// Ends the registration of this copy and all before it, and nothing else.
+    /// Ends the registration of this replica and all before it, and nothing else.
     pub(crate) fn supersede(&mut self, instance: &Instance) {
         if let Some(id) = SharedId::of(instance) {
             self.state(RankedStatement::new(&id, Rank::of(instance), Retention::of(instance), Claim::Superseded));
         }
     }
 
-    /// The least rank of a removal that ends this copy with the operator's changes that this agent knows.
+    /// The least rank of a removal that ends this replica with the operator's changes that this agent knows.
     pub(crate) fn rank_to_remove(&self, instance: &Instance) -> Rank {
         let stated = SharedId::of(instance).into_iter().flat_map(|id| self.ledger.store.about(id));
         stated.map(|statement| statement.rank).fold(Rank::of(instance), Rank::max)
@@ -158,9 +159,9 @@ impl AgentLedger {
     /// See [`WriteRefusal`].
     pub(crate) fn change(&mut self, id: &SharedId, change: FieldChange, has_token: bool) -> Result<(), WriteRefusal> {
         let rank = self.next_rank()?;
-        let copy = self.ledger.current(id).ok_or(WriteRefusal::NotRegistered)?.clone();
-        self.check_rights(std::slice::from_ref(&copy), has_token)?;
-        let instance = copy.instance.unpack();
+        let replica = self.ledger.current(id).ok_or(WriteRefusal::NotRegistered)?.clone();
+        self.check_rights(std::slice::from_ref(&replica), has_token)?;
+        let instance = replica.instance.unpack();
         let instead_of = OperatorChanges::registered_weight(&instance);
         let claim = match change {
             FieldChange::WeightField(weight) if weight == instead_of => Claim::Weight(None),
@@ -178,8 +179,9 @@ impl AgentLedger {
             return Err(WriteRefusal::TooManyChanges);
         }
         self.state(statement);
-        if self.ledger.history(id).stated_session_at(copy.rank).and_then(|(_, session)| session) != copy.session() {
-            self.state(RankedStatement::new(id, copy.rank, Retention::Brief, Claim::InSession(copy.session())));
+        if self.ledger.history(id).stated_session_at(replica.rank).and_then(|(_, session)| session) != replica.session()
+        {
+            self.state(RankedStatement::new(id, replica.rank, Retention::Brief, Claim::InSession(replica.session())));
         }
         Ok(())
     }
@@ -189,21 +191,21 @@ impl AgentLedger {
     }
 
     pub(super) fn learn_derived(&mut self, statement: RankedStatement) {
-        self.role().learn(statement, LearnedFrom::Copies, Duration::ZERO);
+        self.role().learn(statement, LearnedFrom::Replicas, Duration::ZERO);
     }
 
-    /// Checks that the holders of these copies allow a change. Returns whether it has the rights of a token, as an
-    /// agent has over its own copies, unless it has only taken them on.
-    pub(crate) fn check_rights(&self, copies: &[KnownCopy], has_token: bool) -> Result<bool, WriteRefusal> {
-        for copy in copies.iter().filter(|copy| self.is_protected_by_other(copy)) {
-            if copy.is_holder_only && copy.is_holder_bound && copy.holder != self.ledger.me {
-                return Err(WriteRefusal::HolderOnly(copy.instance.id().clone(), copy.holder));
+    /// Checks that the holders of these replicas allow a change. Returns whether it has the rights of a token, as an
+    /// agent has over its own replicas, unless it is only their stand-in.
+    pub(crate) fn check_rights(&self, replicas: &[Replica], has_token: bool) -> Result<bool, WriteRefusal> {
+        for replica in replicas.iter().filter(|replica| self.is_protected_by_other(replica)) {
+            if replica.is_holder_only && replica.holder_reads_statements && replica.holder != self.ledger.me {
+                return Err(WriteRefusal::HolderOnly(replica.instance.id().clone(), replica.holder));
             }
-            if copy.is_guarded && !has_token {
-                return Err(WriteRefusal::NeedsToken(copy.instance.id().clone(), copy.holder));
+            if replica.is_guarded && !has_token {
+                return Err(WriteRefusal::NeedsToken(replica.instance.id().clone(), replica.holder));
             }
         }
-        Ok(has_token || copies.iter().any(|copy| copy.is_guarded))
+        Ok(has_token || replicas.iter().any(|replica| replica.is_guarded))
     }
 
     fn removal_statement(&self, removal: &Removal, rank: Rank) -> RankedStatement {
@@ -211,24 +213,24 @@ impl AgentLedger {
             Removal::Prefix(prefix) => RankedStatement::new(prefix, rank, Retention::Lasting, Claim::PrefixRemoved),
             Removal::Id(id, if_unknown) => {
                 let stated = self.ledger.store.about(id.clone()).map(|one| one.retention).max();
-                let known = self.ledger.copies.of(id).iter().map(KnownCopy::retention).max().max(stated);
+                let known = self.ledger.replicas.of(id).iter().map(Replica::retention).max().max(stated);
                 RankedStatement::new(id, rank, known.unwrap_or(*if_unknown), Claim::Removed)
             }
         }
     }
 
-    fn is_protected_by_other(&self, copy: &KnownCopy) -> bool {
-        copy.holder != self.ledger.me || copy.is_taken_on()
+    fn is_protected_by_other(&self, replica: &Replica) -> bool {
+        replica.holder != self.ledger.me || replica.is_stand_in()
     }
 
-    /// Checks that a new copy may replace the one that counts.
-    fn succeed(&mut self, id: &SharedId, new: &Instance) -> Result<(), WriteRefusal> {
+    /// Checks that a new replica may replace the one that counts.
+    fn check_replacement(&mut self, id: &SharedId, new: &Instance) -> Result<(), WriteRefusal> {
         self.note_registration();
-        let Some(before) = self.ledger.current(id).filter(|copy| self.is_protected_by_other(copy)) else {
+        let Some(before) = self.ledger.current(id).filter(|replica| self.is_protected_by_other(replica)) else {
             return Ok(());
         };
-        // A move ends the earlier copy, so it needs the token that a removal would need.
-        if (before.lease.is_none() || before.is_renewed()) && before.is_guarded && !new.meta.contains_key(GUARDED) {
+        // A move ends the earlier replica, so it needs the token that a removal would need.
+        if (before.lease.is_none() || before.is_served()) && before.is_guarded && !new.meta.contains_key(GUARDED) {
             return Err(WriteRefusal::NeedsToken(new.id.clone(), before.holder));
         }
         self.state_changes_of_old_holder(id, &before.clone());
@@ -243,7 +245,8 @@ impl AgentLedger {
             .changes()
             .any(|change| matches!(change.claim, Claim::Weight(Some(set)) if set.instead_of != instance.weight));
         let overridden = self.ledger.changes_in(&history, instance).status;
-        let was_evicted = history.winner().is_some_and(|copy| copy.has_lost_its_lease && copy.session().is_none());
+        let was_evicted =
+            history.winner().is_some_and(|replica| replica.has_lost_its_lease && replica.session().is_none());
         let status = overridden.filter(|_| !was_evicted).or(OperatorChanges::of(instance).status);
         let claims = [
             has_other_weight.then_some(Claim::Weight(None)),
@@ -263,6 +266,6 @@ impl AgentLedger {
     }
 
     fn last_held_since_ms(&self, id: &SharedId) -> u64 {
-        self.ledger.copies.of(id).iter().map(|copy| copy.held_since_ms).max().unwrap_or(0)
+        self.ledger.replicas.of(id).iter().map(|replica| replica.held_since_ms).max().unwrap_or(0)
     }
 }

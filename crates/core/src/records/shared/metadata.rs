@@ -8,19 +8,19 @@ use super::rank::Rank;
 use super::shared_id::{IdSpace, SessionKey, SharedId, name_on_node};
 use crate::records::Instance;
 
-/// The key with the rank of a registration. Agents of 0.1.2 keep it when they take a copy over, and only then.
+/// The key with the rank of a registration. Agents of 0.1.2 keep it when they take a replica over, and only then.
 pub const RANK: &str = "tidings-taken-over";
 
-/// The key with the operator's changes that the holder of a copy has applied.
+/// The key with the operator's changes that the holder of a replica has applied.
 pub const OPERATOR_CHANGES: &str = "tidings-operator";
 
 /// The key that marks an operator's weight in an instance that is not shared.
 pub const WEIGHT_SET: &str = "tidings-weight-set";
 
-/// The key that marks a copy whose holder requires a token for changes.
+/// The key that marks a replica whose holder requires a token for changes.
 pub const GUARDED: &str = "tidings-guarded";
 
-/// The key that marks a copy whose holder takes no changes from other members.
+/// The key that marks a replica whose holder takes no changes from other members.
 pub const HOLDER_ONLY: &str = "tidings-holder-only";
 
 /// The key with the lease of a key of etcd: its id in hexadecimal, a slash, and its TTL in seconds.
@@ -71,18 +71,18 @@ impl SharedId {
 }
 
 impl Rank {
-    /// The rank of the registration that an instance is a copy of.
+    /// The rank of the registration that an instance is a replica of.
     pub fn of(instance: &Instance) -> Self {
         let rank = text(instance, RANK).split('/').next().and_then(Self::parse);
         rank.unwrap_or_else(|| Self::of_wall_clock(instance.registered_at))
     }
 
-    /// Gives a copy this rank, after its [`Instance::registered_at`] is set.
+    /// Gives a replica this rank, after its [`Instance::registered_at`] is set.
     pub fn write(self, instance: &mut Instance) {
         instance.meta.insert(RANK.into(), format!("{self}/{:x}", instance.registered_at).into());
     }
 
-    /// A copy for the data directory, from which an agent of an earlier release may publish it.
+    /// A replica for the data directory, from which an agent of an earlier release may publish it.
     pub fn without_holder_mark(mut instance: Instance) -> Instance {
         if is_written_by_holder(&instance) {
             instance.meta.insert(RANK.into(), Self::of(&instance).to_string().into());
@@ -91,8 +91,8 @@ impl Rank {
     }
 }
 
-/// Whether the holder of a copy has written its rank itself. The rank ends in the time of the copy, and an agent of an
-/// earlier release changes only that time when it takes the copy over.
+/// Whether the holder of a replica has written its rank itself. The rank ends in the time of the replica, and an agent
+/// of an earlier release changes only that time when it takes the replica over.
 pub(crate) fn is_written_by_holder(instance: &Instance) -> bool {
     let mark = text(instance, RANK).split_once('/').and_then(|(_, time)| u64::from_str_radix(time, 16).ok());
     mark == Some(instance.registered_at)

@@ -1,5 +1,5 @@
-//! What the records of agents say about shared instances: ids, ranks, statements, and the private metadata of a copy.
-//! The [ledger](crate::ledger) decides what follows from them.
+//! What the records of agents say about shared instances: ids, ranks, statements, and the private metadata of a
+//! replica. The [ledger](crate::ledger) decides what follows from them.
 
 pub mod metadata;
 mod overrides;
@@ -11,9 +11,9 @@ mod statement;
 
 pub use metadata::NamedLease;
 pub use overrides::{StatusOverride, WeightOverride};
-pub use page::{AgentContact, HEADER_PAGE, LedgerHeader, LedgerPage, PAGES_MAX};
+pub use page::{HEADER_PAGE, LedgerHeader, LedgerPage, PAGES_MAX, SyncState};
 pub(crate) use rank::RANK_TIME_MAX_US;
 pub use rank::Rank;
-pub use seen::SeenWrites;
+pub use seen::VersionVector;
 pub use shared_id::{IdSpace, SessionKey, SharedId};
 pub use statement::{BRIEF_KEPT, Claim, LASTING_KEPT, RankedStatement, Retention, StatedMaintenance, StatementSlot};

@@ -40,12 +40,12 @@ impl StatusOverride {
         }
     }
 
-    /// The override that a copy of Eureka has applied.
+    /// The override that a replica of Eureka has applied.
     pub fn of(copy: &Instance) -> Option<Self> {
         StatusFields::of(copy, EUREKA)?.overridden?.known()
     }
 
-    /// The status that a copy gets from this override, or from its end. `None` if that changes nothing.
+    /// The status that a replica gets from this override, or from its end. `None` if that changes nothing.
     pub(crate) fn status_after(wanted: Option<Self>, copy: &Instance) -> Option<InstanceStatus> {
         if let Some(eureka) = StatusFields::of(copy, EUREKA) {
             let [stated, applied] = [eureka.status, eureka.overridden].map(|word| word?.known());

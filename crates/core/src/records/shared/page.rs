@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{RankedStatement, SeenWrites};
+use super::{RankedStatement, VersionVector};
 
 /// The page that has only the [`LedgerHeader`].
 pub const HEADER_PAGE: u16 = 0;
@@ -18,7 +18,7 @@ pub struct LedgerPage {
     /// Only the first page has one.
     pub header: Option<LedgerHeader>,
     /// It comes with the header, except from agents of 0.1.3.
-    pub contact: Option<AgentContact>,
+    pub sync: Option<SyncState>,
     /// The statements.
     pub statements: Vec<RankedStatement>,
 }
@@ -26,9 +26,9 @@ pub struct LedgerPage {
 /// What an agent says of itself. It also offers the agent as a keeper.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
 pub struct LedgerHeader {
-    /// Its hybrid clock, which is past every rank that it has seen.
+    /// Its hybrid logical clock, which is past every rank that it has seen.
     pub clock_us: u64,
-    /// The time of the latest brief ending that is no longer published, and of the latest lasting one.
+    /// The time of the latest brief tombstone that is no longer published, and of the latest lasting one.
     pub horizons_us: [u64; 2],
     /// Whether it has a data directory.
     pub has_disk: bool,
@@ -36,9 +36,10 @@ pub struct LedgerHeader {
 
 /// What an agent has seen of the others.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
-pub struct AgentContact {
+pub struct SyncState {
     /// The writes that it has seen, or that an agent has seen with which it has caught up.
-    pub seen: SeenWrites,
+    pub seen: VersionVector,
     /// Whether other agents have dropped a removal that it has never seen.
-    pub was_out_of_touch: bool,
+    #[serde(rename = "was_out_of_touch")]
+    pub is_stale: bool,
 }

@@ -6,13 +6,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::membership::NodeId;
 
-/// The hybrid clock does not follow a later time than this, so that it can always go on. That is in the year 148,000.
+/// The hybrid logical clock does not follow a later time than this, so that it can always go on. That is in the year
+/// 148,000.
 pub(crate) const RANK_TIME_MAX_US: u64 = 1 << 62;
 
 /// The place of a write in the order of all writes. The fields are compared in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Rank {
-    /// The hybrid clock of the writer.
+    /// The hybrid logical clock of the writer.
     pub time_us: u64,
     /// The agent that took the write.
     pub writer: NodeId,
@@ -26,9 +27,9 @@ impl Rank {
         Self { time_us: unix_ms.saturating_mul(1_000).min(RANK_TIME_MAX_US), writer: NodeId(0), edits: 0 }
     }
 
-    /// Whether a copy without a lease stands in for that of the agent which took the write. A rank of 0.1.2 names no
-    /// agent, but has the time of the first copy, and a stand-in has an earlier one.
-    pub fn is_taken_on_by(self, holder: NodeId, held_since_ms: u64) -> bool {
+    /// Whether a replica without a lease stands in for that of the agent which took the write. A rank of 0.1.2 names no
+    /// agent, but has the time of the first replica, and a stand-in has an earlier one.
+    pub fn is_stand_in_at(self, holder: NodeId, held_since_ms: u64) -> bool {
         match self.writer {
             NodeId(0) => held_since_ms < self.time_us / 1_000,
             writer => writer != holder,

@@ -13,7 +13,7 @@ const WRITERS_MAX: usize = 1_024;
 /// One mark for each agent that has written a lasting instance, a lasting removal or an operator's change.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
 #[serde(from = "Vec<(NodeId, WriterMark)>", into = "Vec<(NodeId, WriterMark)>")]
-pub struct SeenWrites(BTreeMap<NodeId, WriterMark>);
+pub struct VersionVector(BTreeMap<NodeId, WriterMark>);
 
 /// Both times are those of ranks of one writer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
@@ -24,29 +24,29 @@ struct WriterMark {
     forgotten_us: u64,
 }
 
-impl SeenWrites {
+impl VersionVector {
     /// Whether the write with this rank was seen.
     pub fn has(&self, rank: Rank) -> bool {
         self.0.get(&rank.writer).is_some_and(|mark| rank.time_us <= mark.seen_us)
     }
 
-    /// Notes that a write was seen. Returns whether that is news.
+    /// Notes that a write was seen. Returns whether that is new.
     pub fn note_seen(&mut self, rank: Rank) -> bool {
         self.raise(rank.writer, WriterMark { seen_us: rank.time_us, forgotten_us: 0 })
     }
 
-    /// Notes that a removal was dropped. Returns whether that is news.
-    pub fn note_forgotten(&mut self, rank: Rank) -> bool {
+    /// Notes that a removal was dropped. Returns whether that is new.
+    pub fn note_collected(&mut self, rank: Rank) -> bool {
         self.raise(rank.writer, WriterMark { seen_us: 0, forgotten_us: rank.time_us })
     }
 
-    /// Takes in all marks of `other`. Returns whether one was news.
+    /// Takes in all marks of `other`. Returns whether one was new.
     pub fn merge(&mut self, other: &Self) -> bool {
         other.0.iter().fold(false, |has_news, (writer, mark)| self.raise(*writer, *mark) | has_news)
     }
 
     /// Whether a removal was dropped here that `other` has never seen.
-    pub fn has_forgotten_beyond(&self, other: &Self) -> bool {
+    pub fn has_collected_beyond(&self, other: &Self) -> bool {
         let unlisted_us = other.oldest_if_full().map_or(0, |(time_us, _)| time_us);
         let known_us = |writer| other.0.get(writer).map_or(unlisted_us, |mark| mark.latest_us());
         self.0.iter().any(|(writer, mark)| mark.forgotten_us > known_us(writer))
@@ -79,7 +79,7 @@ impl WriterMark {
     }
 }
 
-impl From<Vec<(NodeId, WriterMark)>> for SeenWrites {
+impl From<Vec<(NodeId, WriterMark)>> for VersionVector {
     fn from(marks: Vec<(NodeId, WriterMark)>) -> Self {
         let mut seen = Self::default();
         seen.0.extend(marks.into_iter().take(WRITERS_MAX));
@@ -87,8 +87,8 @@ impl From<Vec<(NodeId, WriterMark)>> for SeenWrites {
     }
 }
 
-impl From<SeenWrites> for Vec<(NodeId, WriterMark)> {
-    fn from(seen: SeenWrites) -> Self {
+impl From<VersionVector> for Vec<(NodeId, WriterMark)> {
+    fn from(seen: VersionVector) -> Self {
         seen.0.into_iter().collect()
     }
 }
@@ -103,11 +103,11 @@ mod tests {
 
     #[test]
     fn beyond_the_limit_the_oldest_writers_go_and_nobody_seems_to_have_missed_their_removals() {
-        let (mut early, mut late) = (SeenWrites::default(), SeenWrites::default());
-        early.note_forgotten(rank(1));
-        assert!(early.has_forgotten_beyond(&late));
+        let (mut early, mut late) = (VersionVector::default(), VersionVector::default());
+        early.note_collected(rank(1));
+        assert!(early.has_collected_beyond(&late));
         (1..=WRITERS_MAX as u64 + 1).for_each(|number| assert!(late.note_seen(rank(number))));
         assert!(!late.has(rank(1)) && late.has(rank(2)) && late.0.len() == WRITERS_MAX);
-        assert!(!early.has_forgotten_beyond(&late) && !late.merge(&early));
+        assert!(!early.has_collected_beyond(&late) && !late.merge(&early));
     }
 }

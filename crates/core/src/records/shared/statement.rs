@@ -38,7 +38,7 @@ pub struct RankedStatement {
     /// What it says.
     pub claim: Claim,
     /// Whether the statement is made in doubt. A removal is then lasting only because its agent may not have seen all
-    /// instances. With [`Claim::Superseded`], the holder withholds its copy instead of erasing it.
+    /// instances. With [`Claim::Superseded`], the holder withholds its replica instead of erasing it.
     #[serde(default)]
     pub is_precaution: bool,
 }
@@ -76,7 +76,7 @@ pub struct StatedMaintenance {
     pub for_ms: Option<u64>,
 }
 
-/// How long a statement is kept after it was written, or after it last applied to a copy.
+/// How long a statement is kept after it was written, or after it last applied to a replica.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Retention {
@@ -118,7 +118,7 @@ impl StatementSlot {
 
 impl Claim {
     /// Whether it ends registrations.
-    pub const fn is_ending(&self) -> bool {
+    pub const fn is_tombstone(&self) -> bool {
         matches!(self, Self::Removed | Self::PrefixRemoved | Self::Superseded | Self::SessionClosed(_))
     }
 
@@ -154,7 +154,7 @@ impl RankedStatement {
 
     /// Its place.
     pub fn slot(&self) -> StatementSlot {
-        // A later ending cannot stand in for one that is kept for longer, or has more rights.
+        // A later tombstone cannot stand in for one that is kept for longer, or has more rights.
         let strength = (self.retention as u64) << 1 | u64::from(self.has_token);
         let (kind, variant) = match self.claim {
             Claim::Removed => (0, strength),

@@ -8,26 +8,26 @@ use tidings_core::ledger::{Claim, KEEPERS, LearnedFrom, RankedStatement, Stateme
 /// How long an agent leaves it to the keepers to publish a statement that it has derived or restored.
 const KEEPERS_FIRST: Duration = Duration::from_secs(2);
 
-/// A smaller jump of the hybrid clock may shorten a maintenance.
+/// A smaller jump of the hybrid logical clock may shorten a maintenance.
 const CLOCK_JUMP_MIN: Duration = Duration::from_secs(2);
 
 impl AgentLedger {
-    pub(crate) fn review_statement(&mut self, slot: &StatementSlot) {
+    pub(crate) fn renew_or_collect(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.ledger.store.at(slot) else { return };
         let now = self.ledger.clock.now();
         let statement = &kept.statement;
         let retention = statement.retention;
         let time_us = statement.rank.time_us;
-        if self.ledger.applies_to_a_copy(statement) {
+        if self.ledger.applies_to_a_replica(statement) {
             self.ledger.store.prolong(slot, now + self.ledger.bounds.kept(retention));
         } else if now >= kept.needed_until {
             let is_unlisted = self.ledger.others.listings(kept.digest) == 0;
-            let is_forgotten = is_unlisted && now >= kept.learned_at + self.ledger.bounds.unlisted_kept;
-            if statement.claim.is_ending() && (kept.needed_until > kept.learned_at || is_forgotten) {
+            let is_garbage = is_unlisted && now >= kept.learned_at + self.ledger.bounds.unlisted_kept;
+            if statement.claim.is_tombstone() && (kept.needed_until > kept.learned_at || is_garbage) {
                 self.role().pass_horizon(retention, time_us);
             }
-            if is_forgotten {
-                return self.role().forget(slot);
+            if is_garbage {
+                return self.role().collect(slot);
             }
         }
         self.choose_publication(slot);
@@ -45,7 +45,7 @@ impl AgentLedger {
             _ if self.is_keeper() => true,
             _ if is_published => listings < KEEPERS,
             LearnedFrom::Client | LearnedFrom::Disk => listings == 0,
-            LearnedFrom::Copies | LearnedFrom::OtherAgent => listings == 0 && has_waited,
+            LearnedFrom::Replicas | LearnedFrom::OtherAgent => listings == 0 && has_waited,
         };
         match is_its_turn && now < kept.needed_until && !self.ledger.is_ended_change(&kept.statement) {
             true if !is_published => self.publishing.add(&kept.statement),
@@ -54,8 +54,9 @@ impl AgentLedger {
         }
     }
 
-    /// A maintenance states its length from its rank. After a jump of the hybrid clock, a member that starts would take
-    /// it for older than it is. So the keepers, which count on their monotonic clocks, add the jump to its length.
+    /// A maintenance states its length from its rank. After a jump of the hybrid logical clock, a member that starts
+    /// would take it for older than it is. So the keepers, which count on their monotonic clocks, add the jump to its
+    /// length.
     fn restate_after_clock_jump(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.ledger.store.at(slot) else { return };
         let (Some(ends_at), Some(seeming_end)) = (kept.ends_at, self.ledger.maintenance_end(&kept.statement)) else {

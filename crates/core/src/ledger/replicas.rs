@@ -1,4 +1,4 @@
-//! The copies of shared instances that a member knows: each is one agent's record of a registration.
+//! The replicas of shared instances that a member knows: each is one agent's record of a registration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -15,40 +15,40 @@ use crate::time::Time;
 
 /// One agent's record of a registration.
 #[derive(Clone, Debug)]
-pub struct KnownCopy {
+pub struct Replica {
     /// The agent that publishes it.
     pub holder: NodeId,
     /// The record.
     pub instance: PackedInstance,
-    /// The rank of the registration. It is the same in all its copies.
+    /// The rank of the registration. It is the same in all its replicas.
     pub rank: Rank,
     /// `None` if the registration lasts until it is removed.
     pub lease: Option<NamedLease>,
-    /// Whether the copy still exists.
-    pub presence: CopyPresence,
+    /// Whether the replica still exists.
+    pub presence: ReplicaPresence,
     /// Whether the holder acts on statements. An agent of an earlier release must be asked for each change.
-    pub is_holder_bound: bool,
-    /// Orders the copies of one registration.
+    pub holder_reads_statements: bool,
+    /// Orders the replicas of one registration.
     pub held_since_ms: u64,
     pub(super) is_holder_reachable: bool,
     /// Whether its lease has run out.
     pub has_lost_its_lease: bool,
     /// Whether it has no lease, and drains only because its holder does.
-    is_given_up: bool,
+    drains_with_holder: bool,
     /// Whether its holder requires a token for changes.
     pub is_guarded: bool,
     /// Whether its holder takes no changes from other members.
     pub is_holder_only: bool,
 }
 
-/// Whether a copy still exists.
+/// Whether a replica still exists.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum CopyPresence {
+pub enum ReplicaPresence {
     /// Its holder is a member.
     Present,
     /// Its holder is down, and its records are kept.
     HolderDown,
-    /// It has vanished with its holder, and may return with it. Only agents remember such a copy.
+    /// It has vanished with its holder, and may return with it. Only agents remember such a replica.
     Departed {
         /// When it vanished.
         at: Time,
@@ -57,8 +57,8 @@ pub enum CopyPresence {
     },
 }
 
-impl KnownCopy {
-    /// A copy at a holder that answers. `instance` is `packed`, unpacked.
+impl Replica {
+    /// A replica at a holder that answers. `instance` is `packed`, unpacked.
     pub fn new(holder: NodeId, packed: PackedInstance, instance: &Instance) -> Self {
         let lease = NamedLease::of(instance);
         let drains_with_holder =
@@ -68,35 +68,35 @@ impl KnownCopy {
             instance: packed,
             rank: Rank::of(instance),
             lease,
-            presence: CopyPresence::Present,
-            is_holder_bound: is_written_by_holder(instance),
+            presence: ReplicaPresence::Present,
+            holder_reads_statements: is_written_by_holder(instance),
             held_since_ms: instance.registered_at,
             is_holder_reachable: true,
             has_lost_its_lease: instance.meta.contains_key(Instance::LEASE_EXPIRED),
-            is_given_up: lease.is_none() && drains_with_holder(),
+            drains_with_holder: lease.is_none() && drains_with_holder(),
             is_guarded: instance.meta.contains_key(GUARDED),
             is_holder_only: instance.meta.contains_key(HOLDER_ONLY),
         }
     }
 
     /// Whether its holder answers.
-    pub fn is_answered_for(&self) -> bool {
-        self.presence == CopyPresence::Present && self.is_holder_reachable
+    pub fn has_live_holder(&self) -> bool {
+        self.presence == ReplicaPresence::Present && self.is_holder_reachable
     }
 
     /// Whether its holder answers and goes on serving it, and its lease has not run out.
-    pub fn is_renewed(&self) -> bool {
-        self.is_answered_for() && !self.has_lost_its_lease && !self.is_given_up
+    pub fn is_served(&self) -> bool {
+        self.has_live_holder() && !self.has_lost_its_lease && !self.drains_with_holder
     }
 
     /// Whether it has vanished with its holder.
     pub const fn has_departed(&self) -> bool {
-        matches!(self.presence, CopyPresence::Departed { .. })
+        matches!(self.presence, ReplicaPresence::Departed { .. })
     }
 
     /// Whether it has no lease, and its holder stands in for the agent that took its registration.
-    pub fn is_taken_on(&self) -> bool {
-        self.lease.is_none() && self.rank.is_taken_on_by(self.holder, self.held_since_ms)
+    pub fn is_stand_in(&self) -> bool {
+        self.lease.is_none() && self.rank.is_stand_in_at(self.holder, self.held_since_ms)
     }
 
     /// The session of its registration.
@@ -104,28 +104,28 @@ impl KnownCopy {
         self.lease?.session
     }
 
-    /// The order of copies that no failure of a member or a client changes.
+    /// Orders replicas without regard to liveness, so all members agree on it. The greater one is senior.
     pub const fn seniority(&self) -> (Rank, u64, NodeId) {
         (self.rank, self.held_since_ms, self.holder)
     }
 
-    /// How long a statement must be kept that ends this copy.
+    /// How long a statement must be kept that ends this replica.
     pub const fn retention(&self) -> Retention {
         match (self.lease, self.presence) {
-            (None, _) | (_, CopyPresence::Departed { may_run: true, .. }) => Retention::Lasting,
+            (None, _) | (_, ReplicaPresence::Departed { may_run: true, .. }) => Retention::Lasting,
             _ => Retention::Brief,
         }
     }
 
-    /// Whether its client has not come to another agent within its lease, after the copy vanished.
+    /// Whether its client has not come to another agent within its lease, after the replica vanished.
     pub(super) fn is_abandoned(&self, now: Time) -> bool {
-        matches!((self.presence, self.lease), (CopyPresence::Departed { at, .. }, Some(lease)) if now > at + lease.ttl)
+        matches!((self.presence, self.lease), (ReplicaPresence::Departed { at, .. }, Some(lease)) if now > at + lease.ttl)
     }
 
     /// Whether it has vanished so long ago that neither its client nor its holder can bring it back.
     pub(super) fn is_outdated(&self, now: Time, bounds: &LedgerBounds) -> bool {
         let kept = bounds.kept(self.retention()).max(self.lease.map(|lease| lease.ttl).unwrap_or_default());
-        matches!(self.presence, CopyPresence::Departed { at, .. } if now > at + kept)
+        matches!(self.presence, ReplicaPresence::Departed { at, .. } if now > at + kept)
     }
 
     /// Whether this is the present record of this holder under this key.
@@ -134,25 +134,25 @@ impl KnownCopy {
     }
 }
 
-/// All known copies by id, with indexes.
+/// All known replicas by id, with indexes.
 #[derive(Default, Debug)]
-pub struct CopyTable {
-    by_id: BTreeMap<SharedId, Vec<KnownCopy>>,
-    /// Without the copies that have departed.
+pub struct ReplicaTable {
+    by_id: BTreeMap<SharedId, Vec<Replica>>,
+    /// Without the replicas that have departed.
     by_holder: IdIndex<NodeId>,
     by_session: IdIndex<SessionKey>,
     with_departed: BTreeSet<SharedId>,
 }
 
-impl CopyTable {
-    /// The copies of an id.
-    pub fn of(&self, id: &SharedId) -> &[KnownCopy] {
+impl ReplicaTable {
+    /// The replicas of an id.
+    pub fn of(&self, id: &SharedId) -> &[Replica] {
         self.by_id.get(id).map_or(&[], Vec::as_slice)
     }
 
-    /// All ids with their copies.
-    pub fn all(&self) -> impl Iterator<Item = (&SharedId, &[KnownCopy])> {
-        self.by_id.iter().map(|(id, copies)| (id, copies.as_slice()))
+    /// All ids with their replicas.
+    pub fn all(&self) -> impl Iterator<Item = (&SharedId, &[Replica])> {
+        self.by_id.iter().map(|(id, replicas)| (id, replicas.as_slice()))
     }
 
     /// The ids that begin with this prefix.
@@ -165,36 +165,36 @@ impl CopyTable {
         self.by_holder.ids(holder)
     }
 
-    /// The ids that have a copy in this session.
+    /// The ids that have a replica in this session.
     pub fn ids_of_session(&self, session: SessionKey) -> impl Iterator<Item = &SharedId> {
         self.by_session.ids(session)
     }
 
-    /// The ids that have a copy which has departed.
+    /// The ids that have a replica which has departed.
     pub(super) const fn with_departed(&self) -> &BTreeSet<SharedId> {
         &self.with_departed
     }
 
-    /// Changes the copies of an id.
-    pub fn edit(&mut self, id: &SharedId, edit: impl FnOnce(&mut Vec<KnownCopy>)) {
-        let (id, mut copies) = self.by_id.remove_entry(id).unwrap_or_else(|| (id.clone(), Vec::with_capacity(1)));
-        self.index(&id, &copies, false);
-        edit(&mut copies);
-        self.index(&id, &copies, true);
-        if !copies.is_empty() {
-            copies.shrink_to_fit();
-            self.by_id.insert(id, copies);
+    /// Changes the replicas of an id.
+    pub fn edit(&mut self, id: &SharedId, edit: impl FnOnce(&mut Vec<Replica>)) {
+        let (id, mut replicas) = self.by_id.remove_entry(id).unwrap_or_else(|| (id.clone(), Vec::with_capacity(1)));
+        self.index(&id, &replicas, false);
+        edit(&mut replicas);
+        self.index(&id, &replicas, true);
+        if !replicas.is_empty() {
+            replicas.shrink_to_fit();
+            self.by_id.insert(id, replicas);
         }
     }
 
-    fn index(&mut self, id: &SharedId, copies: &[KnownCopy], is_listed: bool) {
-        for copy in copies {
-            match (copy.has_departed(), is_listed) {
-                (false, _) => self.by_holder.set(copy.holder, id, is_listed),
+    fn index(&mut self, id: &SharedId, replicas: &[Replica], is_listed: bool) {
+        for replica in replicas {
+            match (replica.has_departed(), is_listed) {
+                (false, _) => self.by_holder.set(replica.holder, id, is_listed),
                 (true, true) => drop(self.with_departed.insert(id.clone())),
                 (true, false) => drop(self.with_departed.remove(id)),
             }
-            if let Some(session) = copy.session() {
+            if let Some(session) = replica.session() {
                 self.by_session.set(session, id, is_listed);
             }
         }

@@ -2,29 +2,29 @@
 
 use std::time::Duration;
 
-use super::copies::KnownCopy;
 use super::merge::ends;
+use super::replicas::Replica;
 use super::store::{KeptStatement, LearnedFrom, StatementClass};
 use super::{CHANGES_MAX, Ledger, LedgerRole, MemberPhase};
 use crate::records::shared::{Claim, RankedStatement, StatementSlot};
 use crate::time::Time;
 use crate::wire::statement_digest;
 
-/// A review looks at this many statements in a second, so that it never holds up the member.
-const REVIEWED_AT_ONCE: usize = 2_048;
-const REVIEW_STEP_EVERY: Duration = Duration::from_secs(1);
+/// The batch size of garbage collection, small enough not to hold up the member.
+const GC_BATCH: usize = 2_048;
+const GC_BATCH_EVERY: Duration = Duration::from_secs(1);
 
-/// The pause between two reviews of all statements.
-const REVIEW_PAUSE: Duration = Duration::from_secs(5);
+/// The pause between two passes over all statements.
+const GC_PAUSE: Duration = Duration::from_secs(5);
 
-/// How far the review of all statements has come.
+/// How far garbage collection has come.
 #[derive(Default, Debug)]
-pub(super) struct Keeping {
-    reviewed_up_to: Option<StatementSlot>,
+pub(super) struct GarbageCollection {
+    scanned_up_to: Option<StatementSlot>,
     next_step_at: Time,
     /// For each class, the time of the latest statement that was dropped for lack of room.
     evicted_up_to_us: [u64; StatementClass::COUNT],
-    /// For each class, the size that starts the next search for such statements. All may still apply to a copy.
+    /// For each class, the size that starts the next search for such statements. All may still apply to a replica.
     evict_above: [usize; StatementClass::COUNT],
 }
 
@@ -42,16 +42,17 @@ impl dyn LedgerRole + '_ {
         }
     }
 
-    /// Forgets a statement. An ending takes along the changes that it has ended, because those would hold again.
-    pub fn forget(&mut self, slot: &StatementSlot) {
+    /// Garbage-collects a statement. A tombstone takes along the changes that it has ended, because those would apply
+    /// again.
+    pub fn collect(&mut self, slot: &StatementSlot) {
         let ledger = self.ledger();
         let Some(kept) = ledger.store.at(slot) else { return };
         let statement = kept.statement.clone();
         let was_ended = ledger.is_ended_change(&kept.statement);
         let ids = ledger.ids_touched_by(&statement);
-        let is_ending = statement.claim.is_ending();
+        let is_tombstone = statement.claim.is_tombstone();
         ledger.showing.move_maintenance_end(&slot.subject, kept.ends_at, None);
-        for id in ids.iter().filter(|_| is_ending) {
+        for id in ids.iter().filter(|_| is_tombstone) {
             let ledger = &*self.ledger();
             let is_ended = |one: &&RankedStatement| match one.claim {
                 Claim::HolderAway => ledger.history(id).ends_rank(one.rank),
@@ -59,35 +60,35 @@ impl dyn LedgerRole + '_ {
             };
             let ended: Vec<_> = ledger.store.about(id.clone()).filter(is_ended).map(RankedStatement::slot).collect();
             for change in &ended {
-                self.forget(change);
+                self.collect(change);
             }
         }
         self.ledger().store.remove(slot);
-        self.after_forgetting(&statement, was_ended, &ids);
+        self.after_collection(&statement, was_ended, &ids);
         self.ledger().showing.note_changed(ids);
     }
 
-    pub(super) fn review_if_due(&mut self) {
+    pub(super) fn run_gc_if_due(&mut self) {
         if self.ledger().phase == MemberPhase::Joining || !self.ledger().is_in_use {
             return;
         }
         let now = self.ledger().clock.now();
-        if !self.take_wish_for_review() && now < self.ledger().keeping.next_step_at {
+        if !self.take_gc_request() && now < self.ledger().gc.next_step_at {
             return;
         }
-        let Ledger { store, keeping, .. } = self.ledger();
-        let next = store.after(keeping.reviewed_up_to.as_ref()).take(REVIEWED_AT_ONCE);
+        let Ledger { store, gc, .. } = self.ledger();
+        let next = store.after(gc.scanned_up_to.as_ref()).take(GC_BATCH);
         let slots: Vec<_> = next.map(|kept| kept.statement.slot()).collect();
         for slot in &slots {
-            self.review(slot);
+            self.collect_if_expired(slot);
         }
-        let keeping = &mut self.ledger().keeping;
-        let is_last_step = slots.len() < REVIEWED_AT_ONCE;
-        keeping.reviewed_up_to = slots.last().filter(|_| !is_last_step).cloned();
-        keeping.next_step_at = now + if is_last_step { REVIEW_PAUSE } else { REVIEW_STEP_EVERY };
+        let gc = &mut self.ledger().gc;
+        let is_last_step = slots.len() < GC_BATCH;
+        gc.scanned_up_to = slots.last().filter(|_| !is_last_step).cloned();
+        gc.next_step_at = now + if is_last_step { GC_PAUSE } else { GC_BATCH_EVERY };
         if is_last_step {
-            self.ledger().forget_outdated_copies();
-            self.after_review();
+            self.ledger().collect_outdated_replicas();
+            self.after_gc();
         }
     }
 
@@ -98,62 +99,62 @@ impl dyn LedgerRole + '_ {
         if others.listings(kept.digest) > 0 {
             store.note_listed(slot, clock.now());
         } else if clock.now() >= kept.listed_at + bounds.unlisted_kept {
-            self.forget(slot);
+            self.collect(slot);
         }
     }
 
-    /// Drops the oldest sixteenth of the statements that apply to no known copy, as if their time were over.
+    /// Drops the oldest sixteenth of the statements that apply to no known replica, as if their time were over.
     fn evict_beyond_limit(&mut self, class: StatementClass) {
         let ledger = &*self.ledger();
         // With this, all statements at their limits fit into the pages of an agent.
         let limit = ledger.bounds.removals_max / if class == StatementClass::EndsOfChanges { 2 } else { 1 };
-        if ledger.store.units(class) <= limit.max(ledger.keeping.evict_above[class.index()]) {
+        if ledger.store.units(class) <= limit.max(ledger.gc.evict_above[class.index()]) {
             return;
         }
         let all = ledger.store.after(None).map(|kept| &kept.statement);
         let mut by_age: Vec<_> = all.filter(|one| StatementClass::of(one) == class).collect();
         by_age.sort_unstable_by_key(|one| one.rank.time_us);
-        let unused = by_age.into_iter().filter(|one| !ledger.applies_to_a_copy(one));
+        let unused = by_age.into_iter().filter(|one| !ledger.applies_to_a_replica(one));
         let count = ledger.store.units(class) - limit + limit / 16;
         for (slot, time_us) in unused.take(count).map(|one| (one.slot(), one.rank.time_us)).collect::<Vec<_>>() {
-            let evicted_up_to_us = &mut self.ledger().keeping.evicted_up_to_us[class.index()];
+            let evicted_up_to_us = &mut self.ledger().gc.evicted_up_to_us[class.index()];
             *evicted_up_to_us = time_us.max(*evicted_up_to_us);
-            if let StatementClass::Endings(retention) = class {
+            if let StatementClass::Tombstones(retention) = class {
                 self.pass_horizon(retention, time_us);
             }
-            self.forget(&slot);
+            self.collect(&slot);
         }
         let ledger = self.ledger();
-        ledger.keeping.evict_above[class.index()] = ledger.store.units(class) + limit / 16;
+        ledger.gc.evict_above[class.index()] = ledger.store.units(class) + limit / 16;
     }
 }
 
-/// Whether an ending can be the one that has ended a change. Another ending may be news that is not complete yet.
-fn is_ended_by(change: &RankedStatement, ending: &RankedStatement) -> bool {
-    !change.claim.is_end_of_change() && change.rank <= ending.rank && ending.claim != Claim::Superseded
+/// Whether a tombstone can be the one that has ended a change. Another tombstone may be news that is not complete yet.
+fn is_ended_by(change: &RankedStatement, tombstone: &RankedStatement) -> bool {
+    !change.claim.is_end_of_change() && change.rank <= tombstone.rank && tombstone.claim != Claim::Superseded
 }
 
 impl Ledger {
-    /// Takes the next step of the review without its usual pause.
-    pub const fn review_now(&mut self) {
-        self.keeping.next_step_at = Time::ZERO;
+    /// Runs the next batch of garbage collection without its usual pause.
+    pub const fn run_gc_soon(&mut self) {
+        self.gc.next_step_at = Time::ZERO;
     }
 
-    /// How long ago a statement was written, by the hybrid clock.
+    /// How long ago a statement was written, by the hybrid logical clock.
     pub fn age_of(&self, statement: &RankedStatement) -> Duration {
         Duration::from_micros(self.clock.time_us().saturating_sub(statement.rank.time_us))
     }
 
-    /// Whether a statement still decides something about a known copy.
-    pub fn applies_to_a_copy(&self, statement: &RankedStatement) -> bool {
-        if statement.claim.is_ending() {
+    /// Whether a statement still decides something about a known replica.
+    pub fn applies_to_a_replica(&self, statement: &RankedStatement) -> bool {
+        if statement.claim.is_tombstone() {
             let ids = self.ids_touched_by(statement);
-            return ids.iter().flat_map(|id| self.copies.of(id)).any(|copy| ends(statement, copy));
+            return ids.iter().flat_map(|id| self.replicas.of(id)).any(|replica| ends(statement, replica));
         }
         let history = self.history(&statement.subject);
         let is_registered = self.current(&statement.subject).is_some();
         match statement.claim {
-            Claim::HolderAway => history.winner().is_some_and(KnownCopy::has_departed),
+            Claim::HolderAway => history.winner().is_some_and(Replica::has_departed),
             Claim::InSession(_) if !history.statements.iter().any(|one| one.claim.is_change()) => false,
             Claim::InSession(_) => {
                 history.decides_a_closing(statement) || (is_registered && history.is_last_session(statement))
@@ -177,9 +178,9 @@ impl Ledger {
         match StatementClass::of(statement) {
             // Agents that do not hear each other may each fill the limit.
             StatementClass::Changes => self.store.units(StatementClass::Changes) < 2 * CHANGES_MAX,
-            class if statement.rank.time_us > self.keeping.evicted_up_to_us[class.index()] => true,
+            class if statement.rank.time_us > self.gc.evicted_up_to_us[class.index()] => true,
             StatementClass::EndsOfChanges => self.current(&statement.subject).is_some(),
-            _ => self.applies_to_a_copy(statement),
+            _ => self.applies_to_a_replica(statement),
         }
     }
 
@@ -188,9 +189,9 @@ impl Ledger {
         let now = self.clock.now();
         let slot = statement.slot();
         let digest = statement_digest(&statement);
-        // A statement that has just arrived is news, even if the clocks make it seem old.
-        let is_news = learned_from == LearnedFrom::OtherAgent && self.phase != MemberPhase::Joining;
-        let least = if is_news { self.bounds.brief_kept } else { Duration::ZERO };
+        // A statement that has just arrived is new, even if the clocks make it seem old.
+        let is_new = learned_from == LearnedFrom::OtherAgent && self.phase != MemberPhase::Joining;
+        let least = if is_new { self.bounds.brief_kept } else { Duration::ZERO };
         let needed_until = now + self.bounds.kept(statement.retention).saturating_sub(age).max(least);
         let before = self.store.at(&slot);
         if before.is_some_and(|kept| (kept.statement.rank, kept.digest) >= (statement.rank, digest)) {
@@ -218,15 +219,15 @@ impl Ledger {
         true
     }
 
-    /// The last copy of an instance without a lease stays, because only a removal ends that.
-    fn forget_outdated_copies(&mut self) {
+    /// The last replica of an instance without a lease stays, because only a removal ends that.
+    fn collect_outdated_replicas(&mut self) {
         let now = self.clock.now();
         let bounds = self.bounds;
-        for id in self.copies.with_departed().clone() {
-            let has_holder = self.copies.of(&id).iter().any(|copy| !copy.has_departed());
-            let goes = |copy: &KnownCopy| copy.is_outdated(now, &bounds) && (has_holder || copy.lease.is_some());
-            if self.copies.of(&id).iter().any(goes) {
-                self.copies.edit(&id, |copies| copies.retain(|copy| !goes(copy)));
+        for id in self.replicas.with_departed().clone() {
+            let has_holder = self.replicas.of(&id).iter().any(|replica| !replica.has_departed());
+            let goes = |replica: &Replica| replica.is_outdated(now, &bounds) && (has_holder || replica.lease.is_some());
+            if self.replicas.of(&id).iter().any(goes) {
+                self.replicas.edit(&id, |replicas| replicas.retain(|replica| !goes(replica)));
             }
         }
     }
