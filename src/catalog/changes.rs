@@ -153,7 +153,9 @@ impl Changes {
             lock(&self.report_queues).pass_on(&report);
             log.may_change_names |= !is_in_place(&report);
             match report {
-                Ok(Report::Up { instance, .. } | Report::Down { instance, .. }) => log.note(instance.service()),
+                Ok(Report::Up { instance, .. } | Report::Down { instance, .. } | Report::HandOver { instance, .. }) => {
+                    log.note(instance.service());
+                }
                 Ok(Report::Changed { before, instance, .. }) => {
                     log.note(before.service());
                     log.note(instance.service());

@@ -88,7 +88,7 @@ fn services_of(report: &Report) -> [Option<&str>; 2] {
             [Some(instance.service()), Some(before.service()).filter(|before| *before != instance.service())]
         }
         Report::Event(Event::MassDrop { service, .. } | Event::MassDropOver { service }) => [Some(service), None],
-        Report::Event(_) => [None, None],
+        Report::Event(_) | Report::HandOver { .. } => [None, None],
     }
 }
 

@@ -9,6 +9,7 @@ use super::draw_list::{DrawList, RecordKind, WeightedInstance};
 use super::zone_ranks::ZoneRanks;
 use crate::catalog::listing::{ListedInstance, listed};
 use crate::formats::consul_original::ConsulOriginal;
+use tidings_core::ledger::metadata::zone_of_instance;
 use tidings_core::membership::MemberState;
 use tidings_core::records::InstanceStatus;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
@@ -53,7 +54,7 @@ impl SelectionRequest<'_> {
             (is_asked_for && (gets_calls || is_draining(listed.one))).then(|| WeightedInstance {
                 offered: listed.one.clone(),
                 weight: if gets_calls { instance.weight } else { 0 },
-                rank: near.as_ref().map_or(0, |near| near.rank(instance.zone.as_ref().unwrap_or(&listed.member.zone))),
+                rank: near.as_ref().map_or(0, |near| near.rank(zone_of_instance(instance, &listed.member))),
                 is_stale: gets_calls && (listed.is_last_resort() || is_stale_import()),
             })
         }

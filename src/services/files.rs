@@ -90,6 +90,8 @@ mod tests {
         ];
         let external = ExternalNode { node: "rds".into(), address: "10.0.0.9".into(), id: "db-1".into() };
         let registered = SavedInstance {
+            inherited_maintenance: None,
+            withheld: None,
             id: Key::from("w"),
             instance: Some(web),
             wildcards: None,

@@ -63,7 +63,7 @@ impl LocalServices {
         asker: Asker,
     ) -> Result<ChangedInstance, ChangeError> {
         if owner == self.registry().id() {
-            return Ok(self.change_here(id, change).await?);
+            return Ok(self.change_here(id, change, self.shared.own_asker()).await?);
         }
         let client = AskingClient {
             has_token: asker.has_token,
@@ -84,11 +84,11 @@ impl LocalServices {
         let weak = Arc::downgrade(&self.shared);
         desk.add_stats(move || weak.upgrade().map_or_else(Vec::new, |shared| Self { shared }.stats().each().collect()));
         let weak = Arc::downgrade(&self.shared);
-        desk.serve_changes(move |id, change| {
+        desk.serve_changes(move |id, change, has_token| {
             let services = weak.upgrade().map(|shared| Self { shared });
             Box::pin(async move {
                 let services = services.ok_or_else(|| refusal(LocalServiceError::unknown(&id)))?;
-                services.change_here(&id, change.into()).await.map_err(refusal)
+                services.change_here(&id, change.into(), Asker { has_token }).await.map_err(refusal)
             })
         });
     }
@@ -178,8 +178,13 @@ impl LocalServices {
         }
     }
 
-    async fn change_here(&self, id: &Key, change: InstanceChange) -> Result<ChangedInstance, LocalServiceError> {
-        let rights = &self.shared.rights();
+    async fn change_here(
+        &self,
+        id: &Key,
+        change: InstanceChange,
+        asker: Asker,
+    ) -> Result<ChangedInstance, LocalServiceError> {
+        let rights = &self.shared.rights_of(asker);
         let record = || self.require_instance(id).map(|local| Instance::clone(&local.instance));
         match change {
             InstanceChange::Field(change) => self.set(id, change, rights).await?,

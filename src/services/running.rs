@@ -178,7 +178,11 @@ impl LocalServicesInner {
     }
 
     fn story(&self, id: &str) -> Story {
-        let checks = self.with(|writes| [writes.checks_of(Some(&Key::from(id))), writes.checks_of(None)]);
+        let checks = self.with(|writes| {
+            let id = Key::from(id);
+            let is_stand_in = writes.registered(&id).is_some_and(|(own, _)| own.health.is_stand_in);
+            [writes.checks_of(Some(&id)), if is_stand_in { Vec::new() } else { writes.checks_of(None) }]
+        });
         failed_checks(checks.into_iter().flatten(), unix_ms())
     }
 }

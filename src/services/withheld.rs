@@ -7,6 +7,7 @@ use super::running::PendingAnswer;
 use super::{LocalServiceError, LocalServices, Origin};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, Key};
+use tidings_writes::saved::WithheldCause;
 
 /// An entry that the agent keeps, but does not publish.
 pub(crate) struct WithheldEntry {
@@ -15,6 +16,7 @@ pub(crate) struct WithheldEntry {
     pub(crate) instance: Arc<Instance>,
     /// The number of its health checks.
     pub(crate) checks: usize,
+    pub(crate) cause: Option<WithheldCause>,
 }
 
 /// What an operator does with withheld entries.
@@ -42,7 +44,12 @@ impl LocalServices {
         let mut all: Vec<_> = self.shared.with(|writes| {
             let entries = writes.withheld().filter_map(|saved| {
                 let instance = Arc::new(saved.instance.clone()?);
-                Some(WithheldEntry { id: saved.id.clone(), instance, checks: saved.checks.len() })
+                Some(WithheldEntry {
+                    id: saved.id.clone(),
+                    instance,
+                    checks: saved.checks.len(),
+                    cause: saved.withheld.clone(),
+                })
             });
             entries.collect()
         });

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::fmt::Debug;
 
 use crate::effect::{Event, Input, InputError, Report};
+use crate::identity::RuleBook;
 use crate::ledger::{Ledger, LedgerRole, MemberPhase};
 use crate::membership::{MemberState, Peer};
 use crate::node::Node;
@@ -113,5 +114,6 @@ pub fn follow_node(node: &mut Node, reports: &mut Vec<Report>, own: &mut OwnInst
         () if node.is_ready() => MemberPhase::Ready,
         () => MemberPhase::Joining,
     };
+    role.ledger().note_rules(node.rules().map_or(0, RuleBook::hash));
     role.follow(reports);
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::external_node::ExternalNode;
-use crate::saved::{SavedCheck, SavedInstance};
+use crate::saved::{HolderMaintenance, SavedCheck, SavedInstance};
 use tidings_core::ledger::metadata::OPERATOR_CHANGES;
 use tidings_core::ledger::{IdSpace, Replica};
 use tidings_core::own::OperatorChanges;
@@ -21,6 +21,14 @@ pub(crate) struct EntryDefinition {
     pub(crate) warning_weight: Option<u32>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) checks: Vec<SavedCheck>,
+    /// The zone of the holder, if the entry has none of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) holder_zone: Option<Arc<str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) holder_maintenance: Option<Box<HolderMaintenance>>,
+    /// Every member reads this field; see [`Replica::needs_second_opinion`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) needs_second_opinion: bool,
 }
 
 #[derive(Deserialize)]
@@ -51,6 +59,7 @@ impl EntryDefinition {
         for mark in [OPERATOR_CHANGES, Instance::FLAPPING, Instance::STALLED] {
             instance.meta.remove(mark);
         }
+        instance.zone = instance.zone.or(self.holder_zone);
         SavedInstance {
             id: replica.id.clone(),
             external: ExternalNode::of(replica),
@@ -58,6 +67,7 @@ impl EntryDefinition {
             warning_weight: self.warning_weight,
             checks: self.checks,
             has_statements: true,
+            inherited_maintenance: self.holder_maintenance,
             ..SavedInstance::member()
         }
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::check_state::CheckState;
 use crate::registered_instance::{CheckStates, RegisteredInstance};
+use crate::saved::HolderMaintenance;
 use tidings_core::own::DeadlineIndex;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
@@ -67,6 +68,12 @@ impl InstanceTable {
             }
         }
         Some(owner)
+    }
+
+    pub(crate) fn set_inherited_maintenance(&mut self, id: &Key, maintenance: Option<Box<HolderMaintenance>>) {
+        if let Some(registration) = self.instances.get_mut(id) {
+            registration.inherited_maintenance = maintenance;
+        }
     }
 
     /// Changes a check, and its deadline with it. `None` if there is no such check.

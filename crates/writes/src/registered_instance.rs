@@ -7,6 +7,7 @@ use crate::check_state::CheckState;
 use crate::checks::Level;
 use crate::definition::Origin;
 use crate::external_node::ExternalNode;
+use crate::saved::HolderMaintenance;
 use tidings_core::own::{InstanceHealth, LeaseState};
 use tidings_core::records::InstanceStatus;
 
@@ -23,6 +24,7 @@ pub struct RegisteredInstance {
     /// Its weight while its status is warning.
     pub warning_weight: Option<u32>,
     pub(crate) checks: CheckStates,
+    pub(crate) inherited_maintenance: Option<Box<HolderMaintenance>>,
 }
 
 /// What these checks have found together.
@@ -39,8 +41,7 @@ pub(crate) fn health_of(checks: &CheckStates) -> InstanceHealth {
             Some(Level::Critical) => LeaseState::Expired,
             Some(_) => LeaseState::Running,
         },
-        warning_weight: None,
-        definition: None,
         marks: checks.values().filter_map(CheckState::mark).map(|key| (key, "true".into())).collect(),
+        ..InstanceHealth::default()
     }
 }

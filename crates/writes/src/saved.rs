@@ -14,6 +14,7 @@ use crate::external_node::ExternalNode;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::journal::JournalEntry;
 use tidings_core::ledger::WeightOverride;
+use tidings_core::membership::NodeId;
 use tidings_core::own::Maintenance;
 use tidings_core::records::{Host, Instance, Key};
 
@@ -47,6 +48,31 @@ pub struct SavedInstance {
     /// Marks a shared instance whose agent keeps the file of statements up to date. Earlier releases drop the mark.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_statements: bool,
+    /// The maintenance of an earlier holder, in which an entry stays.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inherited_maintenance: Option<Box<HolderMaintenance>>,
+    /// Why an entry is withheld. Releases before 0.1.5 have not saved that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub withheld: Option<WithheldCause>,
+}
+
+/// The maintenance of a whole agent, for an entry at that agent's address.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct HolderMaintenance {
+    pub(crate) holder: NodeId,
+    pub(crate) maintenance: Maintenance,
+    /// Only a `maint off` for the entry after this time of the hybrid logical clock ends it. The holder moves the time
+    /// past each one that it has seen, because those do not end its own maintenance.
+    pub(crate) after_us: u64,
+}
+
+/// Why an entry is withheld.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct WithheldCause {
+    /// The name of the agent that has held it, or its id.
+    pub holder: String,
+    /// Whether that agent was revoked. If not, the entry was probably removed while this agent was away.
+    pub is_revoked: bool,
 }
 
 impl JournalEntry for SavedInstance {
@@ -70,6 +96,8 @@ impl SavedInstance {
             maintenance: None,
             set_weight: None,
             has_statements: false,
+            inherited_maintenance: None,
+            withheld: None,
         }
     }
 

@@ -68,7 +68,7 @@ impl CaseStep {
             Self::Register { client, agent } => (agent, client, run.clients[client].ask_to_register()),
             Self::Remove { client, agent } => (agent, client, run.clients[client].ask_to_remove()),
         };
-        run.fleet.request(agent, client, request);
+        run.fleet.request(agent, client, request, &run.clients[client].rights);
         run.hear_answers()
     }
 }

@@ -11,9 +11,12 @@ use tidings_core::ledger::{IdSpace, Retention, SessionKey, SharedId, StatusOverr
 use tidings_core::own::{FieldChange, Maintenance};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
+use tidings_writes::WriteRights;
 use tidings_writes::ledger::Removal;
 
+use super::entries::EntryModel;
 use super::model::{InstanceModel, ModelEffect, ModelState, REASON};
+use super::plan::AgentCondition;
 use super::process::{AgentAnswer, AgentRequest};
 use crate::world::HostIndex;
 
@@ -74,6 +77,11 @@ pub(super) struct SimulatedClient {
     pub(super) informed: Option<BTreeSet<HostIndex>>,
     /// Whether the model decides. A client that must heed `informed`, but does not, only needs all views to agree.
     pub(super) is_modelled: bool,
+    pub(super) rights: WriteRights,
+    /// Whether its instance has the address of the agent that takes the registration.
+    pub(super) is_at_holders_address: bool,
+    /// `None` unless its last registration is that of an entry, and it has not asked for a removal since.
+    pub(super) entry: Option<EntryModel>,
 }
 
 impl SimulatedClient {
@@ -98,6 +106,9 @@ impl SimulatedClient {
             must_register: false,
             informed: None,
             is_modelled: true,
+            rights: WriteRights::OPEN,
+            is_at_holders_address: false,
+            entry: None,
         }
     }
 
@@ -113,8 +124,23 @@ impl SimulatedClient {
 
     /// Notes that a process has ended. Its disk is sure to have only what it has acknowledged itself.
     pub(super) fn note_end_of(&mut self, host: HostIndex, keeps_its_disk: bool) {
+        if let Some(entry) = &mut self.entry {
+            entry.note_end_of(host);
+        }
         if let Some(informed) = self.informed.as_mut().filter(|_| !keeps_its_disk || self.written_at != Some(host)) {
             informed.remove(&host);
+        }
+    }
+
+    /// Notes the condition of the agent that gets the open request.
+    pub(super) fn note_request(&mut self, agent: AgentCondition) {
+        match (self.open, &mut self.entry) {
+            (Some(ModelEffect::Register(version)), entry) if self.kind == ClientKind::Lasting && self.is_modelled => {
+                *entry = Some(EntryModel::new(version, agent, self.is_at_holders_address));
+            }
+            (Some(ModelEffect::Remove), entry) => *entry = None,
+            (Some(effect), Some(entry)) => entry.note_request(effect),
+            _ => {}
         }
     }
 
@@ -259,8 +285,8 @@ impl SimulatedClient {
                 (EUREKA, format!(r#"{{"duration_s":{ttl_s},"status":"UP"}}"#))
             }
         };
-        let instance =
-            Instance::new(SERVICE, SocketAddr::from(([10, 1, 0, 1], self.version))).expect("the name is valid");
+        let ip = if self.is_at_holders_address { [0; 4] } else { [10, 1, 0, 1] };
+        let instance = Instance::new(SERVICE, SocketAddr::from((ip, self.version))).expect("the name is valid");
         let instance = instance.with_id(self.key.as_str()).with_meta(key, value);
         (ModelEffect::Register(self.version), AgentRequest::Register(Box::new(instance)))
     }
@@ -284,7 +310,7 @@ impl SimulatedClient {
         (self.kind == ClientKind::Session).then_some(SessionKey { space: IdSpace::Etcd, id: self.session })
     }
 
-    fn id(&self) -> SharedId {
+    pub(super) fn id(&self) -> SharedId {
         let space = if self.kind == ClientKind::Heartbeat { IdSpace::Eureka } else { IdSpace::Etcd };
         SharedId::new(space, self.key.as_str(), None, None)
     }

@@ -9,9 +9,10 @@ use tidings_core::ledger::LedgerBounds;
 use tidings_core::node::Node;
 use tidings_core::records::RestartPhase;
 use tidings_core::time::Time;
+use tidings_writes::WriteRights;
 
 use super::disk::AgentDisk;
-use super::plan::{AgentFault, HistoryPlan};
+use super::plan::{AgentCondition, AgentFault, HistoryPlan};
 use super::process::{AgentAnswer, AgentProcess, AgentRequest};
 use crate::world::{HostIndex, World, WorldConfig, check};
 
@@ -35,7 +36,8 @@ pub(super) struct AgentFleet {
     hosts: Vec<AgentHost>,
     answers: Vec<GivenAnswer>,
     ended: BTreeSet<HostIndex>,
-    bounds: LedgerBounds,
+    pub(super) bounds: LedgerBounds,
+    conditions: Vec<AgentCondition>,
     backups: BTreeMap<HostIndex, AgentDisk>,
 }
 
@@ -57,7 +59,8 @@ impl AgentFleet {
         world.attach_programs();
         world.set_loss(plan.loss);
         let (hosts, answers, ended, backups) = Default::default();
-        let mut fleet = Self { world, hosts, answers, ended, bounds: plan.bounds, backups };
+        let mut fleet =
+            Self { world, hosts, answers, ended, bounds: plan.bounds, conditions: plan.conditions.clone(), backups };
         for host in 0..=plan.agents {
             let seeds: Vec<_> = (0..plan.agents).filter(|seed| *seed != host).collect();
             fleet.world.add_node(&seeds);
@@ -82,6 +85,14 @@ impl AgentFleet {
 
     pub(super) fn members(&self) -> impl Iterator<Item = &AgentProcess> {
         self.hosts.iter().filter_map(|host| host.process.as_ref())
+    }
+
+    pub(super) fn member_mut(&mut self, host: HostIndex) -> Option<&mut AgentProcess> {
+        self.hosts[host].process.as_mut()
+    }
+
+    pub(super) fn condition(&self, host: HostIndex) -> AgentCondition {
+        self.conditions.get(host).copied().unwrap_or_default()
     }
 
     /// The agent on a host, if it takes requests.
@@ -124,10 +135,10 @@ impl AgentFleet {
         self.world.set_loss(0.0);
     }
 
-    pub(super) fn request(&mut self, agent: HostIndex, client: usize, request: AgentRequest) {
+    pub(super) fn request(&mut self, agent: HostIndex, client: usize, request: AgentRequest, rights: &WriteRights) {
         let is_serving = self.serving(agent).is_some();
         match self.hosts[agent].process.as_mut().filter(|_| is_serving) {
-            Some(process) => process.request(&mut self.world, client, request),
+            Some(process) => process.request(&mut self.world, client, request, rights),
             None => self.answers.push(GivenAnswer { agent, client, answer: AgentAnswer::TryAgain }),
         }
         self.work(agent);
@@ -225,6 +236,7 @@ impl AgentFleet {
 
     fn work(&mut self, agent: HostIndex) {
         let (now, is_agent) = (self.now(), agent < self.agents_len());
+        let condition = self.condition(agent);
         let AgentHost { process, alone_at, loads_at, is_paused: false, .. } = &mut self.hosts[agent] else { return };
         if process.is_none() {
             return;
@@ -234,7 +246,7 @@ impl AgentFleet {
             let _ = self.world.give_input(agent, Input::StartAlone);
         }
         if loads_at.take_if(|at| *at <= now).is_some() {
-            *process = process.take().map(|process| process.load(&mut self.world));
+            *process = process.take().map(|process| process.load(&mut self.world, condition));
             let _ = self.world.give_input(agent, Input::SetRestart(RestartPhase::Restored));
         }
         let Some(process) = process else { return };

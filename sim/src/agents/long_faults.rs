@@ -28,6 +28,7 @@ impl HistoryPlan {
             lasting_kept: Duration::from_secs(rng.random_range(30..40)),
             unlisted_kept: Duration::from_secs(4),
             caught_up_after: Duration::from_secs(4),
+            hand_over_max: Duration::from_secs(10),
             removals_max: if rng.random_bool(0.5) { rng.random_range(6..48) } else { ROOM_FOR_ALL_ENDS },
         };
         self.loss = if rng.random_bool(0.3) { 0.05 } else { 0.0 };

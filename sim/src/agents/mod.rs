@@ -2,17 +2,20 @@
 //!
 //! The agents run the [writes](tidings_writes) and the journals of real agents on simulated nodes. An agent must
 //! save a copy before it publishes it, and read back what it has acknowledged. After the faults, all views must agree
-//! with the model, and exactly one agent must hold each instance.
+//! with the model, and exactly one agent must hold each instance. All the time, entries must be listed without a gap,
+//! and writes without rights must be refused.
 
 #[cfg(test)]
 mod cases;
 mod client;
 mod disk;
+mod entries;
 mod fleet;
 mod long_faults;
 mod model;
 mod plan;
 mod process;
+mod rights;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -23,6 +26,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 use rayon::prelude::*;
 use tidings_core::time::Time;
+use tidings_core::view::PackedEntry;
 
 use self::client::{BUSY_AGAIN_FOR, ClientKind, SERVICE, SESSION_TTL_S, SimulatedClient};
 use self::fleet::{AgentFleet, GivenAnswer};
@@ -65,7 +69,8 @@ pub fn run_histories(first: u64, count: u64) -> Vec<HistoryOutcome> {
 
 fn run_history(seed: u64) -> HistoryOutcome {
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
-    let plan = HistoryPlan::draw(&mut rng);
+    let mut plan = HistoryPlan::draw(&mut rng);
+    plan.draw_conditions(&mut rng.clone());
     let clients = (0..CLIENTS).map(|number| draw_client(number, &plan, &mut rng)).collect();
     let mut run = HistoryRun::new(AgentFleet::new(seed, &plan), clients, rng);
     let result = catch_unwind(AssertUnwindSafe(|| run.run(&plan)));
@@ -88,6 +93,11 @@ fn draw_client(number: usize, plan: &HistoryPlan, rng: &mut Xoshiro256PlusPlus) 
         _ => ClientKind::Session,
     };
     let mut client = SimulatedClient::new(number, kind, Time::from(BUSY_FOR.mul_f64(rng.random_range(0.3..1.0))));
+    match number {
+        4 => client.rights = rights::token_for(SERVICE),
+        8 => client.is_at_holders_address = true,
+        _ => {}
+    }
     if plan.has_small_bounds() {
         client.meet_small_bounds(plan.busy_again_at.filter(|_| rng.random_bool(0.5)));
     }
@@ -134,6 +144,11 @@ impl HistoryRun {
 
     fn inject(&mut self, fault: &AgentFault) -> Result<(), String> {
         self.log.push((self.fleet.now(), None, format!("{fault:?}")));
+        if matches!(fault, AgentFault::TakeBackup(_)) {
+            for entry in self.clients.iter_mut().filter_map(|client| client.entry.as_mut()) {
+                entry.note_backup();
+            }
+        }
         self.fleet.inject(fault);
         self.hear_answers()
     }
@@ -162,7 +177,7 @@ impl HistoryRun {
         while self.fleet.now() < end {
             let free = self.clients.iter().enumerate().filter(|(_, client)| !client.is_waiting());
             match free.map(|(number, client)| (client.next_at, number)).min() {
-                Some((at, number)) if at <= self.fleet.now() => self.ask(number),
+                Some((at, number)) if at <= self.fleet.now() => self.ask(number)?,
                 next => self.fleet.step(next.map_or(end, |(at, _)| at.min(end))),
             }
             self.hear_answers()?;
@@ -170,15 +185,38 @@ impl HistoryRun {
         Ok(())
     }
 
-    fn ask(&mut self, number: usize) {
+    fn ask(&mut self, number: usize) -> Result<(), String> {
         let any = self.rng.random_range(0..self.fleet.agents_len());
         let client = &mut self.clients[number];
         if let Some(informed) = &mut client.informed {
             *informed = self.fleet.with_same_records(informed);
         }
         if let Some((agent, request)) = client.ask(self.fleet.now(), any, &mut self.rng) {
-            self.fleet.request(agent, number, request);
+            client.note_request(self.fleet.condition(agent));
+            self.fleet.request(agent, number, request, &client.rights);
+        } else if let Some(agent) = self.fleet.member_mut(any).filter(|_| client.entry.is_some()) {
+            let checked = agent.check_rights(&client.id(), &client.rights);
+            checked.map_err(|what| self.with_history(Some(number), &format!("{what} at {any}")))?;
         }
+        Ok(())
+    }
+
+    /// Checks each entry in each view that a member has published since the last call.
+    fn check_snapshots(&mut self) -> Result<(), String> {
+        let now = self.fleet.now();
+        for host in 0..=self.fleet.agents_len() {
+            for snapshot in self.fleet.member_mut(host).map(AgentProcess::take_snapshots).unwrap_or_default() {
+                for (number, client) in self.clients.iter_mut().enumerate() {
+                    let Some(entry) = &mut client.entry else { continue };
+                    let listed =
+                        snapshot.packed().find(|one| *one.instance.id() == client.key).map(PackedEntry::unpack);
+                    if let Err(what) = entry.check(host, listed.as_ref(), now, self.fleet.bounds.hand_over_max) {
+                        return Err(self.with_history(Some(number), &format!("{what}, after {}", DisplayTime(now))));
+                    }
+                }
+            }
+        }
+        Ok(())
     }
 
     fn hear_answers(&mut self) -> Result<(), String> {
@@ -202,7 +240,7 @@ impl HistoryRun {
         for host in ended {
             self.clients.iter_mut().for_each(|client| client.note_end_of(host, self.fleet.keeps_its_disk(host)));
         }
-        Ok(())
+        self.check_snapshots()
     }
 
     fn check(&self, number: usize) -> Result<(), String> {

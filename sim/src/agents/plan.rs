@@ -47,6 +47,16 @@ pub(super) enum AgentFault {
     StepClock(HostIndex, i64),
 }
 
+/// What holds for an agent as a whole.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(super) enum AgentCondition {
+    #[default]
+    Healthy,
+    InMaintenance,
+    /// A check of its own is critical.
+    Unwell,
+}
+
 #[derive(Default, Debug)]
 pub(super) struct HistoryPlan {
     pub(super) agents: usize,
@@ -62,6 +72,8 @@ pub(super) struct HistoryPlan {
     pub(super) busy_again_at: Option<Time>,
     /// Whether an agent may return after the end of an operator's change was dropped.
     pub(super) may_forget_ends: bool,
+    /// The condition of each agent, in all its starts.
+    pub(super) conditions: Vec<AgentCondition>,
 }
 
 impl HistoryPlan {
@@ -85,6 +97,15 @@ impl HistoryPlan {
     /// Agents with disks and right clocks, on links without loss.
     pub(super) fn without_faults(agents: usize) -> Self {
         Self { agents, has_disks: true, ..Self::default() }
+    }
+
+    /// In half of the histories, one agent is in maintenance and the next one is unwell.
+    pub(super) fn draw_conditions(&mut self, rng: &mut Xoshiro256PlusPlus) {
+        if rng.random_bool(0.5) {
+            self.conditions = vec![AgentCondition::InMaintenance, AgentCondition::Unwell];
+            self.conditions.resize(self.agents, AgentCondition::Healthy);
+            self.conditions.rotate_right(rng.random_range(0..self.agents));
+        }
     }
 
     pub(super) fn has_small_bounds(&self) -> bool {

@@ -1,16 +1,17 @@
 //! The process of an agent: it runs the real [`AgentWrites`] with a simulated node, disk and clock.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tidings_core::effect::{Input, InputError, Report};
 use tidings_core::ledger::{LedgerBounds, NamedLease, SessionKey, SharedId};
 use tidings_core::member_writes::{MemberWrites, ProgramWrites};
 use tidings_core::node::OWN_CHANGES_PER_SECOND;
-use tidings_core::own::FieldChange;
+use tidings_core::own::{FieldChange, Maintenance};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
-use tidings_core::view::View;
+use tidings_core::view::{Service, View};
 use tidings_writes::checks::{CHECK_TEXT_BYTES_MAX, Check, CheckKind, CheckOutcome, Level};
 use tidings_writes::ledger::Removal;
 use tidings_writes::{
@@ -18,6 +19,9 @@ use tidings_writes::{
 };
 
 use super::disk::AgentDisk;
+use super::entries::AGENT_REASON;
+use super::plan::AgentCondition;
+use super::rights::check_rights;
 use crate::world::{HostIndex, World};
 
 /// How long an instance stays after its lease has run out. That is longer than any history.
@@ -50,6 +54,8 @@ pub(super) struct AgentProcess {
     host: HostIndex,
     writes: ProcessWrites,
     view: View,
+    /// The snapshots of the service that callers could see since they were last taken.
+    snapshots: Vec<Arc<Service>>,
     pub(super) disk: Option<AgentDisk>,
     /// Whether the node is at its limit of changes in a second, as it is after a burst of 20,000.
     pub(super) is_rate_limited: bool,
@@ -71,7 +77,16 @@ impl AgentProcess {
         let mut writes = ProgramWrites::new(&world.node(host).expect("it has just started").peer(), view.reader());
         writes.ledger.bounds = bounds;
         let writes = ProcessWrites::Program(Box::new(writes));
-        Self { host, writes, view, disk, is_rate_limited: false, clients: BTreeMap::new(), answers: Vec::new() }
+        Self {
+            host,
+            writes,
+            view,
+            snapshots: Vec::new(),
+            disk,
+            is_rate_limited: false,
+            clients: BTreeMap::new(),
+            answers: Vec::new(),
+        }
     }
 
     pub(super) const fn is_loaded(&self) -> bool {
@@ -107,13 +122,24 @@ impl AgentProcess {
         std::mem::take(&mut self.answers)
     }
 
+    pub(super) fn take_snapshots(&mut self) -> Vec<Arc<Service>> {
+        std::mem::take(&mut self.snapshots)
+    }
+
+    /// See [`check_rights`].
+    pub(super) fn check_rights(&mut self, id: &SharedId, of_client: &WriteRights) -> Result<(), String> {
+        let ProcessWrites::Agent(agent) = &mut self.writes else { return Ok(()) };
+        check_rights(agent, id, of_client)
+    }
+
     /// Reads the disk, and takes requests from now on.
-    pub(super) fn load(mut self, world: &mut World) -> Self {
+    pub(super) fn load(mut self, world: &mut World, condition: AgentCondition) -> Self {
         self.follow(world);
         let ProcessWrites::Program(member) = self.writes else { return self };
         let setup = AgentSetup { name: "agent".into(), describe_weights: |_, _, _| None };
         let mut agent = AgentWrites::start(*member, setup, self.disk.as_mut().map(AgentDisk::recover));
         while agent.restore_next().is_none() {}
+        set_condition(&mut agent, condition);
         if self.host == 0 {
             make_journal_large(&mut agent);
         }
@@ -133,10 +159,10 @@ impl AgentProcess {
         (self.disk, self.clients.into_values().collect())
     }
 
-    pub(super) fn request(&mut self, world: &mut World, client: usize, request: AgentRequest) {
+    pub(super) fn request(&mut self, world: &mut World, client: usize, request: AgentRequest, rights: &WriteRights) {
         self.follow(world);
         let ProcessWrites::Agent(agent) = &mut self.writes else { return };
-        match write(agent, request) {
+        match write(agent, request, rights) {
             Ok(ticket) => drop(self.clients.insert(ticket, client)),
             Err(answer) => self.answers.push((client, answer)),
         }
@@ -194,7 +220,7 @@ impl AgentProcess {
         self.writes().follow(node, &mut reports);
         if !reports.is_empty() {
             reports.iter().for_each(|report| self.view.apply_report(report));
-            self.view.publish();
+            self.snapshots.extend(self.view.publish());
         }
     }
 
@@ -220,8 +246,7 @@ impl AgentProcess {
 }
 
 /// Makes the write that the agent's APIs make for this request.
-fn write(agent: &mut AgentWrites, request: AgentRequest) -> Result<WriteTicket, AgentAnswer> {
-    let rights = &WriteRights::OPEN;
+fn write(agent: &mut AgentWrites, request: AgentRequest, rights: &WriteRights) -> Result<WriteTicket, AgentAnswer> {
     let written = match request {
         AgentRequest::Register(instance) => match NamedLease::of(&instance) {
             None => agent.register_lasting(*instance, Vec::new(), rights),
@@ -247,6 +272,21 @@ fn write(agent: &mut AgentWrites, request: AgentRequest) -> Result<WriteTicket, 
         LocalServiceError::UnknownInstance { .. } | LocalServiceError::UnknownCheck { .. } => AgentAnswer::NotFound,
         _ => AgentAnswer::TryAgain,
     })
+}
+
+fn set_condition(agent: &mut AgentWrites, condition: AgentCondition) {
+    let written = match condition {
+        AgentCondition::Healthy => Ok(()),
+        AgentCondition::InMaintenance => {
+            let maintenance = Maintenance { reason: AGENT_REASON.into(), until_ms: None };
+            agent.set_member_maintenance(Some(maintenance), &WriteRights::OPEN).map(drop)
+        }
+        AgentCondition::Unwell => {
+            let check = Check::new(CheckKind::Told).with_id("disk").with_initial(Level::Critical);
+            agent.add_check(None, check, Origin::Client).map(drop)
+        }
+    };
+    written.expect("it is within the limits");
 }
 
 /// A small journal is replaced as a whole. With these checks of the member, changes are appended to it.

@@ -95,7 +95,12 @@ pub(super) fn services_on(shapes: &ConsulShapes, asked: &str) -> Vec<Arc<Service
     let is_named = |name: &str| name.eq_ignore_ascii_case(asked);
     let named = members.iter().filter(|member| is_named(&member.name) || is_named(&uuid(member.peer.id)));
     let named: Vec<_> = named.map(|member| member.peer.id).collect();
-    services_with(&shapes.reader, |one| named.contains(&one.member.peer.id) || is_on_external_node(one))
+    // The holder of an entry in a hand-over may have left the list of members.
+    services_with(&shapes.reader, |one| {
+        (one.instance.is_shared() && is_named(&one.member.name))
+            || named.contains(&one.member.peer.id)
+            || is_on_external_node(one)
+    })
 }
 
 /// Finds a node by name or id. Returns it with its instances in the requested scope; `None` if there is no such node.

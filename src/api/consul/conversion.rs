@@ -19,6 +19,7 @@ use crate::formats::consul_instance::{MEMBER_CHECK, MEMBER_MAINTENANCE, SERVICE_
 use crate::formats::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::collect::CollectTree as _;
+use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceStatus, Origin};
 use tidings_core::view::scope::LookupScope;
@@ -195,6 +196,9 @@ impl ConsulShapes {
             // check of that agent's member is shown.
             Some(_) if is_alive(offered.member.state) => Vec::new(),
             Some(_) => vec![self.member_check(&node, &offered.member)],
+            None if is_at_stand_in(&offered.instance, offered.member.peer.id) => {
+                vec![self.member_check(&node, &offered.member)]
+            }
             None => self.member_checks(&node, &offered.member),
         };
         let base = ConsulCheck {

@@ -11,6 +11,7 @@ use crate::api::state::HttpState;
 use crate::catalog::metadata::client_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings::driver::unix_ms;
+use tidings_core::ledger::metadata::zone_of_instance;
 use tidings_core::records::{Host, Instance, InstanceStatus};
 use tidings_core::view::ServiceInstance;
 
@@ -175,7 +176,7 @@ fn metadata<'a>(offered: &'a ServiceInstance, instance: &'a Instance) -> BTreeMa
         all.remove(mark);
     }
     // Clients look for the zone in the metadata.
-    let zone = instance.zone.as_deref().unwrap_or(&offered.member.zone);
+    let zone = zone_of_instance(instance, &offered.member);
     let tags = instance.tags.iter().map(|tag| &**tag).collect::<Vec<_>>().join(",");
     for (key, value) in [
         ("zone", Cow::Borrowed(zone)),

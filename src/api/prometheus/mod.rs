@@ -21,6 +21,7 @@ use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::QueryString;
 use crate::services::ExternalNode;
 use tidings::select::Filter;
+use tidings_core::ledger::metadata::zone_of_instance;
 use tidings_core::records::Endpoint;
 use tidings_core::view::{Service, ServiceInstance};
 
@@ -134,7 +135,7 @@ fn group<'a>(offered: ListedInstance<'a>, address: &Endpoint) -> ScrapeTarget<'a
     put("version", or_none(&instance.version));
     put("namespace", or_none(&instance.namespace));
     put("group", or_none(&instance.group));
-    put("zone", instance.zone.as_deref().map_or(Cow::Borrowed(&*member.zone), Cow::Borrowed));
+    put("zone", Cow::Borrowed(zone_of_instance(instance, member)));
     put("protocol", or_none(&instance.protocol));
     put("weight", Cow::Owned(instance.weight.to_string()));
     if let Some(external) = ExternalNode::of(instance) {

@@ -15,6 +15,12 @@ function whyOut(instance, member) {
 /** The member that an import is shown with. It is not among the members, and only its source judges it. */
 const standIn = (origin) => ({ name: `${shown(origin.node)} (${shown(origin.source)})`, zone: '', state: 'reachable' });
 
+function memberOf({ origin, holder, memberId }) {
+  if (origin) return standIn(origin);
+  const member = known.members.get(memberId);
+  return holder?.state === 'reachable' ? { ...member, ...holder } : member;
+}
+
 export function facts() {
   const states = Object.fromEntries(STATES.map((state) => [state, 0]));
   const zones = new Map();
@@ -33,7 +39,7 @@ export function facts() {
   const instances = [];
   let called = 0;
   for (const instance of known.instances.values()) {
-    const member = instance.origin ? standIn(instance.origin) : known.members.get(instance.memberId);
+    const member = memberOf(instance);
     // Instances can arrive before their member. They are displayed once it is known.
     if (!member) continue;
     const out = whyOut(instance, member);

@@ -56,7 +56,7 @@ function serviceOf(record) {
 }
 
 /** Runs for thousands of instances before the page appears. So what only the details need stays in `record`. */
-function takeInstance(memberId, record, isPresent, verdict, origin) {
+function takeInstance(memberId, record, isPresent, verdict, origin, holder) {
   if (typeof record?.id !== 'string') return;
   const key = placeOf(memberId, record.id);
   known.instances.set(key, {
@@ -72,8 +72,12 @@ function takeInstance(memberId, record, isPresent, verdict, origin) {
     isKept: verdict?.isKept === true,
     isLastResort: verdict?.isLastResort === true,
     origin,
+    holder,
   });
 }
+
+/** The member that an entry without a lease is shown with. During a hand-over, the real one is lost or has left. */
+const holderOf = (name, zone, state = 'reachable') => ({ name: shown(name), zone: shown(zone), state });
 
 export const idOf = (instance) => shown(instance.record.id);
 export const zoneOf = (instance) => shown(instance.record.zone);
@@ -95,7 +99,9 @@ export function takeView(view) {
   for (const listed of view.instances ?? []) {
     const verdict = listed.kept === true ? { isKept: true, isLastResort: listed.gets_calls === true } : null;
     if (verdict) known.keptServices.add(serviceOf(listed.record));
-    takeInstance(listed.member_id, listed.record, listed.unhealthy_reason !== 'member_down', verdict, listed.origin);
+    const isPresent = listed.unhealthy_reason !== 'member_down';
+    const holder = 'entry_zone' in listed ? holderOf(listed.member, listed.entry_zone, listed.member_state) : null;
+    takeInstance(listed.member_id, listed.record, isPresent, verdict, listed.origin, holder);
   }
   known.isStale = view.stale === true;
   known.readAt = performance.now();
@@ -126,7 +132,9 @@ export function takeEvent(event) {
     case 'service_up':
     case 'service_changed': {
       const before = known.instances.get(placeOf(id, event.instance));
-      takeInstance(id, event.record, event.event === 'service_up' || before?.isPresent !== false, before, event.origin);
+      const isPresent = event.event === 'service_up' || before?.isPresent !== false;
+      const holder = event.entry ? holderOf(event.member_name, known.members.get(id)?.zone) : null;
+      takeInstance(id, event.record, isPresent, before, event.origin, holder);
       return hasKept(event.record) && before?.status !== event.record.status?.state;
     }
     case 'service_down':

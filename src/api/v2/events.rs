@@ -84,7 +84,7 @@ impl EventSource for WantedEvents {
                 ReportSource::OneService(reports) => reports.next().await?,
             };
             let text = match report {
-                Ok(report) if self.wish.excludes(&report) => None,
+                Ok(report) if !report.is_event() || self.wish.excludes(&report) => None,
                 Ok(report) => event_text(&self.http, &report.into_event(), &self.wish),
                 Err(lagged) => Some(line(EventJson { lost: Some(lagged.0), ..named("lagged") })),
             };
@@ -110,6 +110,7 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         instance: Some(instance.id.to_string()),
         member_id: Some(owner.to_string()),
         member_name: instance.origin.as_ref().map(|origin| Arc::clone(&origin.node)).or_else(|| name_of(*owner)),
+        entry: super::json::is_entry(instance),
         record: Some(record(instance)),
         origin: instance.origin.clone(),
         ..of_service(name, &instance.service)

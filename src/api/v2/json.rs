@@ -22,6 +22,7 @@ use tidings_client::output::calls::unhealthy_reason;
 use tidings_client::output::faults::is_replaced_in;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::Partition;
+use tidings_core::ledger::{IdSpace, NamedLease};
 use tidings_core::membership::Member;
 use tidings_core::records::Instance;
 use tidings_core::view::Service;
@@ -98,9 +99,14 @@ pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> Ins
         unhealthy_reason,
         kept: offered.is_kept(),
         gets_calls: Some(listed.gets_calls),
+        entry_zone: is_entry(&offered.instance).then(|| tidings::select::zone_of(offered).to_owned()),
         origin: offered.instance.origin.clone(),
         record: record(&offered.instance),
     }
+}
+
+pub(super) fn is_entry(instance: &Instance) -> bool {
+    IdSpace::of(instance).is_some() && NamedLease::of(instance).is_none()
 }
 
 /// The record without private metadata. It is copied only if it has some.

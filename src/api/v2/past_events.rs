@@ -3,7 +3,7 @@
 //! The view may be ahead of the events, and would hide a short drain. So the writer keeps the state that the events
 //! give.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::explain::why_not_serving;
@@ -100,9 +100,22 @@ struct FollowedMember {
     instances: InstanceSet,
     /// Whether it stands for the node of imports. No event tells of its end.
     is_stand_in: bool,
+    /// Its entries that stay listed until another agent serves them.
+    in_hand_over: BTreeSet<Key>,
+    /// Whether it is followed only for those.
+    is_gone: bool,
 }
 
 impl FollowedMember {
+    fn why_is_out(&self, instance: &PackedInstance) -> Option<String> {
+        why_out(self.why_out.as_ref().filter(|_| !self.in_hand_over.contains(instance.id())), instance)
+    }
+
+    /// The instances that share the member's state.
+    fn dependent_instances(&self) -> Vec<PackedInstance> {
+        self.instances.iter().filter(|one| !self.in_hand_over.contains(one.id())).cloned().collect()
+    }
+
     fn stand_in(origin: &Origin) -> Self {
         Self { name: format!("{} of {}", origin.node, origin.source).into(), is_stand_in: true, ..Self::default() }
     }
@@ -135,6 +148,7 @@ impl PastEventWriter {
             Report::Up { owner, instance } | Report::Changed { owner, instance, .. } => {
                 self.set_instance(*owner, instance);
             }
+            Report::HandOver { owner, instance, begins } => self.set_hand_over(*owner, instance, *begins),
             Report::Down { reason: GoneReason::OwnerDown, .. } => {}
             Report::Down { owner, instance, reason } => self.remove_instance(*owner, instance.id(), *reason),
         }
@@ -165,6 +179,7 @@ impl PastEventWriter {
             self.by_name.insert(Arc::clone(&member.name), id);
         }
         let followed = self.members.entry(id).or_default();
+        followed.is_gone = false;
         followed.has_drain_timed_out = member.tags.get(DRAIN_TIMED_OUT_TAG).is_some();
         let program_end = member.tags.get(PROGRAM_ENDED_TAG);
         followed.program_end = program_end.map(|how| format!("its program has ended with {how}"));
@@ -182,7 +197,7 @@ impl PastEventWriter {
             _ => return,
         };
         let was_out = std::mem::replace(&mut followed.why_out, is_out.then(|| format!("its member {what}")));
-        let instances: Vec<_> = followed.instances.iter().cloned().collect();
+        let instances = followed.dependent_instances();
         self.write_member(event, member, &what);
         for instance in &instances {
             self.write_transition(id, instance, Some(why_out(was_out.as_ref(), instance)));
@@ -190,14 +205,29 @@ impl PastEventWriter {
     }
 
     fn remove_member(&mut self, id: NodeId, reason: GoneReason) {
-        let instances: Vec<_> =
-            self.members.get(&id).into_iter().flat_map(|member| member.instances.iter()).cloned().collect();
-        instances.iter().for_each(|instance| self.remove_instance(id, instance.id(), reason));
-        if let Some(gone) = self.members.remove(&id)
-            && self.by_name.get(&gone.name) == Some(&id)
-        {
+        for instance in self.members.get(&id).map(FollowedMember::dependent_instances).unwrap_or_default() {
+            self.remove_instance(id, instance.id(), reason);
+        }
+        let Some(gone) = self.members.get_mut(&id) else { return };
+        gone.is_gone = true;
+        if self.by_name.get(&gone.name) == Some(&id) {
             self.by_name.remove(&gone.name);
         }
+        if gone.instances.is_empty() {
+            self.members.remove(&id);
+        }
+    }
+
+    fn set_hand_over(&mut self, owner: NodeId, instance: &PackedInstance, begins: bool) {
+        let member = self.members.get_mut(&owner).filter(|member| member.instances.get(instance.id()).is_some());
+        let Some(member) = member else { return };
+        let before = member.why_is_out(instance);
+        if begins {
+            member.in_hand_over.insert(instance.id().clone());
+        } else {
+            member.in_hand_over.remove(instance.id());
+        }
+        self.write_transition(owner, instance, Some(before));
     }
 
     /// Whether another member has taken the name of one that does not answer.
@@ -229,14 +259,14 @@ impl PastEventWriter {
         }
         let stand_in = || instance.origin().map(|origin| FollowedMember::stand_in(&origin)).unwrap_or_default();
         let member = self.members.entry(owner).or_insert_with(stand_in);
-        let before = member.instances.replace(instance.clone()).map(|old| why_out(member.why_out.as_ref(), &old));
+        let before = member.instances.replace(instance.clone()).map(|old| member.why_is_out(&old));
         self.write_transition(owner, instance, before);
     }
 
     /// `before` says why the instance was not healthy so far. It is `None` for a new instance.
     fn write_transition(&mut self, owner: NodeId, instance: &PackedInstance, before: Option<Option<String>>) {
         let member = &self.members[&owner];
-        let why_out = why_out(member.why_out.as_ref(), instance);
+        let why_out = member.why_is_out(instance);
         let is_draining = is_draining(instance) && member.why_out.is_none();
         let (event, what) = match (&before, &why_out) {
             (Some(before), now) if before == now => return,
@@ -262,7 +292,8 @@ impl PastEventWriter {
     fn remove_instance(&mut self, owner: NodeId, id: &Key, reason: GoneReason) {
         let Some(member) = self.members.get_mut(&owner) else { return };
         let Some(instance) = member.instances.take(id) else { return };
-        let why_out = why_out(member.why_out.as_ref(), &instance);
+        let why_out = member.why_is_out(&instance);
+        let was_in_hand_over = member.in_hand_over.remove(id);
         let program_end = member.program_end.clone();
         // An agent also withdraws instances that have failed. One that never worked is no loss.
         let is_deregistered = (reason == GoneReason::Withdrawn || member.is_stand_in)
@@ -275,7 +306,7 @@ impl PastEventWriter {
             }
             _ if is_drained => ("instance_drained", "was withdrawn after a drain"),
             Some(_) => ("instance_removed", "is no longer listed"),
-            None if self.members[&owner].is_stand_in => ("instance_removed", "is no longer listed"),
+            None if was_in_hand_over || self.members[&owner].is_stand_in => ("instance_removed", "is no longer listed"),
             None if is_by_owner => ("instance_not_drained", "was withdrawn without a drain"),
             None => ("instance_not_drained", "is gone without a drain: its member was restarted or replaced"),
         };
@@ -287,7 +318,8 @@ impl PastEventWriter {
             let has_failed = program_end.is_some() || !(is_deregistered || is_retired(&instance));
             has_failed.then(|| because(program_end.as_ref().or(why_out.as_ref())))
         });
-        if self.members[&owner].is_stand_in && self.members[&owner].instances.is_empty() {
+        let member = &self.members[&owner];
+        if (member.is_stand_in || member.is_gone) && member.instances.is_empty() {
             self.members.remove(&owner);
         }
     }

@@ -35,7 +35,14 @@ pub(super) async fn discard(
 }
 
 fn entry_json(entry: &WithheldEntry) -> WithheldEntryJson {
-    WithheldEntryJson { id: entry.id.to_string(), record: record(&entry.instance), checks: entry.checks }
+    let reason = entry.cause.as_ref().map(|cause| if cause.is_revoked { "holder_revoked" } else { "probably_removed" });
+    WithheldEntryJson {
+        id: entry.id.to_string(),
+        record: record(&entry.instance),
+        checks: entry.checks,
+        reason: reason.map(str::to_owned),
+        holder: entry.cause.as_ref().map(|cause| cause.holder.clone()),
+    }
 }
 
 async fn resolve(http: &HttpState, action: WithheldAction, body: Value) -> Result<Response, ErrorResponse> {
@@ -95,7 +102,7 @@ mod tests {
     #[test]
     fn private_metadata_is_not_listed() {
         let instance = Instance::on_port("web", 80).unwrap().with_meta(ETCD_LEASE, "0/0").with_meta("rack", "b7");
-        let entry = WithheldEntry { id: Key::from("web/1"), instance: Arc::new(instance), checks: 0 };
+        let entry = WithheldEntry { id: Key::from("web/1"), instance: Arc::new(instance), checks: 0, cause: None };
         assert_eq!(json!(entry_json(&entry))["record"]["meta"], json!({ "rack": "b7" }));
     }
 }

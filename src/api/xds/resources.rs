@@ -16,6 +16,7 @@ use super::messages::{
 use crate::catalog::changes::Topic;
 use crate::catalog::listing::listed;
 use crate::catalog::regions::{by_priority, region_of};
+use tidings_core::ledger::metadata::zone_of_instance;
 use tidings_core::records::{Host, InstanceStatus, check_name};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
@@ -230,7 +231,7 @@ fn localities(service: &Arc<Service>, taken: &mut BTreeSet<SocketAddr>) -> Vec<L
         if instance.weight == 0 || addr.port() == 0 || !taken.insert(addr) {
             continue;
         }
-        let zone = instance.zone.as_deref().unwrap_or(&one.member.zone);
+        let zone = zone_of_instance(instance, &one.member);
         let locality = zones.entry(zone).or_default();
         let region = || region_of(one).map(ToString::to_string).unwrap_or_default();
         locality.locality.get_or_insert_with(|| XdsLocality { region: region(), zone: zone.to_owned() });

@@ -4,6 +4,7 @@ use tidings::driver::operator::{OperatorChange, OwnerError, OwnerRefusalKind};
 use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, ServiceDefinition};
 use tidings_core::effect::Report;
 use tidings_core::journal::{JournalText, JournalWrite};
+use tidings_core::own::{InstanceChange, InstanceEdit};
 use tidings_writes::WriteRights;
 use tidings_writes::ledger::{ReplicaAction, SavedStatement};
 
@@ -177,6 +178,18 @@ async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_
         std::fs::read_to_string(of_a.path().join("withheld.jsonl")).is_ok_and(|text| text.contains("web/lasting"))
     };
     eventually("the operator finds it", is_kept).await;
+    for words in [["withheld", "list"], ["explain", "web/lasting"], ["explain", "web"]] {
+        let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_tidings"));
+        let output = command
+            .args(words)
+            .args(["--output", "table"])
+            .env("TIDINGS_HTTP_ADDR", a.http.addr().to_string())
+            .output()
+            .await
+            .unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success() && text.contains("probably removed") && text.contains(" a "), "{output:?}");
+    }
     let (status, text) = a.call("POST", "/v2/withheld/register", json!({ "all": true })).await;
     assert_eq!(status, 200, "{text}");
     b.until_web_at(&["a"]).await;
@@ -218,6 +231,17 @@ async fn an_entry_that_needs_a_token_needs_it_at_an_agent_without_tokens_too() {
     assert_refused(b.put("web/1", "h:2", 0).await, "token");
     let edited = b.services.update(&"web/1".into(), |one| one.address.port = 2).await;
     assert!(matches!(edited, Err(LocalServiceError::GuardedElsewhere { .. })), "{edited:?}");
+
+    assert_eq!(b.call("PUT", "/v1/agent/maintenance?enable=true", Value::Null).await.0, 200);
+    assert!(b.registry.lookup("web").is_ok());
+    let c = agent("c", &[&b.registry]).await;
+    for has_token in [false, true] {
+        let edit = InstanceEdit { meta: vec![("color".into(), "red".into())], ..InstanceEdit::default() };
+        let change = OperatorChange::of(InstanceChange::Edit(edit)).unwrap();
+        let changed = soon(c.registry.seam().change_at(b.registry.id(), &"web/1".into(), change, has_token)).await;
+        assert_eq!(changed.is_ok(), has_token);
+    }
+    assert_refused(b.delete("web/1").await, "token");
 }
 
 #[tokio::test]

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import long_cases  # noqa: F401 (it adds its cases to CASES)
+import stand_in_cases  # noqa: F401 (so does this)
 from cases import CASES
 from clients import KINDS
 from cluster import Cluster

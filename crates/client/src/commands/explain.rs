@@ -16,6 +16,7 @@ use crate::output::calls::InstanceCalls;
 use crate::output::{Output, table};
 use crate::v2::{
     CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstancesJson, ServiceJson, SourcesJson,
+    WithheldJson,
 };
 
 /// Maximum number of instances that are explained, and of events that are shown, for one name.
@@ -87,11 +88,44 @@ async fn explain_service(api: &AgentClient, screen: &Screen<'_>, name: &str) -> 
     if name.is_empty() || (is_listed && !screen.is_table()) {
         return Ok(is_listed);
     }
-    let is_known = explain_absence(api, screen, name, is_listed).await? || is_listed;
+    let is_withheld = explain_withheld(api, screen, name).await?;
+    if is_withheld && !screen.is_table() {
+        return Ok(true);
+    }
+    let is_known = explain_absence(api, screen, name, is_listed).await? || is_listed || is_withheld;
     if is_known && !screen.is_table() {
         return Ok(true);
     }
     Ok(explain_regions(api, screen, name).await? || is_known)
+}
+
+/// Explains the withheld entries with this id, or of this service. Returns whether there are any.
+async fn explain_withheld(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
+    // Agents before 0.1.4 have no such route.
+    let Ok(WithheldJson { mut withheld }) = api.read("/v2/withheld").await else { return Ok(false) };
+    withheld.retain(|entry| entry.id == name || *entry.record.service == *name);
+    if withheld.is_empty() {
+        return Ok(false);
+    }
+    if !screen.is_table() {
+        let lines: Vec<_> = withheld.iter().map(|entry| json!(entry)).collect();
+        return screen.show_data(&json!({ "withheld": lines }), &lines).await.map(|()| true);
+    }
+    for entry in withheld.iter().take(EXPLAINED_MAX) {
+        let holder = table::printable(entry.holder.as_deref().unwrap_or_default());
+        let why = match entry.reason.as_deref() {
+            Some("holder_revoked") => format!("its holder {holder} was revoked"),
+            Some("probably_removed") => format!("it was probably removed while this agent was away; {holder} held it"),
+            _ => "it was probably removed while this agent was away, or its holder was revoked".to_owned(),
+        };
+        screen
+            .line(title_line(&format!("{} at {} is withheld, and gets no calls", entry.id, entry.record.address)))
+            .await;
+        screen.line(format!("Why: {why}")).await;
+    }
+    let next = "Next: tidings withheld lists all; tidings withheld register ID publishes one again";
+    screen.line(next.to_owned()).await;
+    Ok(true)
 }
 
 /// Explains a service that has no instances, or none in one of its namespaces. Returns whether that is so.

@@ -41,6 +41,8 @@ pub struct WithheldArgs {
 
 #[derive(Debug, clap::Subcommand)]
 enum WithheldSubcommand {
+    /// Show the withheld entries, each with its holder and the reason (the default)
+    List,
     /// Register withheld entries again, with their checks
     Register(WithheldChoiceArgs),
     /// Delete withheld entries at this agent
@@ -64,6 +66,8 @@ const ENTRIES: &[Column<WithheldEntryJson>] = &[
     column("SERVICE", |row| plain(&row.record.service)),
     column("ADDRESS", |row| plain(&row.record.address)),
     column("CHECKS", |row| plain(row.checks)),
+    column("HOLDER", |row| optional(row.holder.as_ref())),
+    column("REASON", |row| optional(row.reason.as_ref().map(|reason| reason.replace('_', " ")).as_ref())),
     wide("NAMESPACE", |row| optional(row.record.namespace.as_ref())),
     wide("GROUP", |row| optional(row.record.group.as_ref())),
     wide("TAGS", |row| plain(joined(&row.record.tags, ","))),
@@ -71,7 +75,7 @@ const ENTRIES: &[Column<WithheldEntryJson>] = &[
 
 pub(super) async fn run(args: WithheldArgs, output: &Output) -> Result<(), CliFailure> {
     match args.command {
-        None => list(&args.common, output).await,
+        None | Some(WithheldSubcommand::List) => list(&args.common, output).await,
         Some(WithheldSubcommand::Register(choice)) => {
             change("/v2/withheld/register", choice, &args.common, output).await
         }

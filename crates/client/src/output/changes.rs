@@ -120,6 +120,7 @@ impl ReportedState {
             Report::Up { owner, instance } | Report::Changed { owner, instance, .. } => {
                 self.instance_present(owner, instance)
             }
+            Report::HandOver { .. } => None,
             Report::Down { owner, instance, reason } => self.instance_gone(owner, instance.id(), reason),
         }
     }

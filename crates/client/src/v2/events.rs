@@ -54,6 +54,9 @@ pub struct EventJson {
     /// The name of the member with `member_id`, if it is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member_name: Option<Arc<str>>,
+    /// True for a shared instance without a lease. It stays listed when its member is lost, and moves to another one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub entry: bool,
     /// The fields of `record` that `service_changed` has changed, such as `weight` or `meta.load`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changed: Vec<String>,

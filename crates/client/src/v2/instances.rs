@@ -41,6 +41,10 @@ pub struct InstanceJson {
     // An agent of 0.1.1 never has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gets_calls: Option<bool>,
+    /// Present for a shared instance without a lease, which does not depend on its member: its zone, which may be
+    /// empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entry_zone: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<OriginJson>")]
     pub origin: Option<Arc<Origin>>,

@@ -23,6 +23,13 @@ pub struct WithheldEntryJson {
     pub record: Arc<Instance>,
     /// The number of its health checks.
     pub checks: usize,
+    /// `holder_revoked`, or `probably_removed` while this agent was away. Missing if a release before 0.1.5 withheld
+    /// it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// The name or the id of the agent that has held it. Missing if `reason` is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holder: Option<String>,
 }
 
 /// Which withheld entries are meant. It must have either `ids` or `all`.

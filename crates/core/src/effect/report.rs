@@ -34,6 +34,16 @@ pub enum Report {
         /// Why the instance is no longer available.
         reason: GoneReason,
     },
+    /// The hand-over of an entry begins or ends. Meanwhile its owner counts as reachable for it, even after leaving.
+    /// Only a ledger reports this, and programs get no event for it.
+    HandOver {
+        /// The agent that has served the entry last.
+        owner: NodeId,
+        /// The entry.
+        instance: PackedInstance,
+        /// Whether the hand-over begins. A report that removes the entry ends it too.
+        begins: bool,
+    },
 }
 
 impl Report {
@@ -44,6 +54,11 @@ impl Report {
         before.is_serving() && instance.is_serving() && before.names() == instance.names()
     }
 
+    /// Whether programs get this as an [`Event`].
+    pub const fn is_event(&self) -> bool {
+        !matches!(self, Self::HandOver { .. })
+    }
+
     /// Decodes the instances.
     pub fn into_event(self) -> Event {
         match self {
@@ -51,6 +66,9 @@ impl Report {
             Self::Up { owner, instance } => Event::ServiceUp { owner, instance: instance.unpack() },
             Self::Changed { owner, before, instance } => {
                 Event::ServiceChanged { owner, before: before.unpack(), instance: instance.unpack() }
+            }
+            Self::HandOver { owner, instance, .. } => {
+                Self::Changed { owner, before: instance.clone(), instance }.into_event()
             }
             Self::Down { owner, instance, reason } => Event::ServiceDown { owner, instance: instance.unpack(), reason },
         }

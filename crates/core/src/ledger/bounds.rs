@@ -10,6 +10,10 @@ pub const REMOVALS_MAX: usize = 50_000;
 /// With this many changes by operators, those of further instances are refused.
 pub const CHANGES_MAX: usize = 50_000;
 
+/// The longest time that an entry stays listed while no agent serves it. A stand-in publishes 1,000 entries in a
+/// second, and takes at most 18,000.
+const HAND_OVER_MAX: Duration = Duration::from_secs(30);
+
 /// All members have the defaults. The simulator draws smaller bounds, so that its histories cross them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LedgerBounds {
@@ -21,6 +25,8 @@ pub struct LedgerBounds {
     pub unlisted_kept: Duration,
     /// An agent that has been in touch with another one for this long has all that the other one had before.
     pub caught_up_after: Duration,
+    /// How long an entry stays listed while no agent serves it.
+    pub hand_over_max: Duration,
     /// See [`REMOVALS_MAX`].
     pub removals_max: usize,
 }
@@ -32,6 +38,7 @@ impl Default for LedgerBounds {
             lasting_kept: LASTING_KEPT,
             unlisted_kept: Duration::from_secs(60),
             caught_up_after: Duration::from_secs(30),
+            hand_over_max: HAND_OVER_MAX,
             removals_max: REMOVALS_MAX,
         }
     }

@@ -58,11 +58,18 @@ impl<'a> IdHistory<'a> {
         closings.any(|closing| self.stated_session_at(closing.rank).is_some_and(|(rank, _)| rank == stated.rank))
     }
 
-    /// Of the replicas of one registration, one whose holder or client is silent says nothing against a renewed one.
+    /// Of the replicas of one registration, a served one comes before a silent one, and a second opinion before the
+    /// stand-in that needs it.
     fn latest(&self) -> Option<&'a Replica> {
-        self.replicas
-            .iter()
-            .max_by_key(|replica| (replica.rank, !replica.has_departed(), replica.is_served(), replica.seniority()))
+        self.replicas.iter().max_by_key(|replica| {
+            (
+                replica.rank,
+                !replica.has_departed(),
+                replica.is_served(),
+                !replica.needs_second_opinion,
+                replica.seniority(),
+            )
+        })
     }
 
     /// Whether the id was gone after this statement. A session takes along only the ids that were still its own.

@@ -7,12 +7,13 @@
 //! Every member has a [`Ledger`] between its node and its view. This is the half that reads:
 //!
 //! - `reading`: the pages of agents; `retention`, `bounds`: how long a statement is kept
-//! - `showing`: the view gets only the replica that counts
+//! - `showing`: the view gets only the replica that counts; `hand_over`: and keeps an entry until a stand-in has it
 //!
 //! An agent adds the half that writes, in the crate `tidings-writes`, as its [`LedgerRole`].
 
 mod bounds;
 mod clock;
+mod hand_over;
 mod merge;
 mod other_agents;
 mod reading;
@@ -62,6 +63,7 @@ pub struct Ledger {
     pub horizons: Horizons,
     is_in_use: bool,
     showing: showing::Showing,
+    hand_overs: hand_over::HandOvers,
     gc: retention::GarbageCollection,
 }
 
@@ -92,6 +94,7 @@ impl Ledger {
             horizons: Horizons::default(),
             is_in_use: false,
             showing: showing::Showing::default(),
+            hand_overs: hand_over::HandOvers::default(),
             gc: retention::GarbageCollection::default(),
         }
     }
@@ -104,7 +107,7 @@ impl Ledger {
     /// When the view must be told of a change even if the node gets no input. The node's own wake-ups, one each second,
     /// are enough for all other work.
     pub fn next_wake(&self) -> Option<Time> {
-        self.showing.next_wake()
+        self.showing.next_wake().into_iter().chain(self.hand_overs.next_deadline()).min()
     }
 
     /// Whether the cluster has shared instances.

@@ -8,7 +8,7 @@ use crate::membership::NodeId;
 use crate::own::OperatorChanges;
 use crate::records::shared::Rank;
 use crate::records::shared::Retention;
-use crate::records::shared::metadata::{GUARDED, HOLDER_ONLY, NamedLease, is_written_by_holder};
+use crate::records::shared::metadata::{GUARDED, HOLDER_ONLY, NamedLease, is_written_by_holder, needs_second_opinion};
 use crate::records::shared::{SessionKey, SharedId};
 use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
 use crate::time::Time;
@@ -35,6 +35,8 @@ pub struct Replica {
     pub has_lost_its_lease: bool,
     /// Whether it has no lease, and drains only because its holder does.
     drains_with_holder: bool,
+    /// Whether a check fails at this stand-in, and one further agent should try.
+    pub needs_second_opinion: bool,
     /// Whether its holder requires a token for changes.
     pub is_guarded: bool,
     /// Whether its holder takes no changes from other members.
@@ -74,6 +76,7 @@ impl Replica {
             is_holder_reachable: true,
             has_lost_its_lease: instance.meta.contains_key(Instance::LEASE_EXPIRED),
             drains_with_holder: lease.is_none() && drains_with_holder(),
+            needs_second_opinion: lease.is_none() && needs_second_opinion(instance),
             is_guarded: instance.meta.contains_key(GUARDED),
             is_holder_only: instance.meta.contains_key(HOLDER_ONLY),
         }

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::hand_over::HandOver;
 use super::replicas::{Replica, ReplicaPresence};
-use super::{Ledger, LedgerRole};
+use super::{IdHistory, Ledger, LedgerRole};
 use crate::effect::{Event, GoneReason, Report};
 use crate::membership::{MemberState, NodeId};
 use crate::records::shared::SharedId;
@@ -32,6 +33,9 @@ struct ShownReplica {
     is_present: bool,
     /// A hash of the id, and of the ranks of its registration and of its operator's changes.
     decision: u64,
+    /// The record without operators' changes, if it is that of an entry which is served or in a hand-over.
+    last_served: Option<PackedInstance>,
+    hand_over: Option<HandOver>,
 }
 
 impl Showing {
@@ -62,7 +66,7 @@ impl dyn LedgerRole + '_ {
 
     fn rewrite(&mut self, reports: &mut Vec<Report>) {
         let concerns_ledger = |report: &Report| match report {
-            Report::Event(_) => true,
+            Report::Event(_) | Report::HandOver { .. } => true,
             Report::Up { instance, .. } | Report::Down { instance, .. } => instance.is_shared(),
             Report::Changed { before, instance, .. } => before.is_shared() || instance.is_shared(),
         };
@@ -74,7 +78,8 @@ impl dyn LedgerRole + '_ {
 
     /// Tells the view of the ids whose statements have changed.
     fn show_changed(&mut self, out: &mut Vec<Report>) {
-        let Ledger { showing, clock, .. } = self.ledger();
+        let Ledger { showing, clock, hand_overs, .. } = self.ledger();
+        showing.changed.extend(hand_overs.due(clock.now()));
         while showing.maintenance_ends.first().is_some_and(|(at, _)| *at <= clock.now()) {
             showing.changed.extend(showing.maintenance_ends.pop_first().map(|(_, id)| id));
         }
@@ -117,6 +122,7 @@ impl dyn LedgerRole + '_ {
                 self.ledger().note_reachable(
                     member.peer.id,
                     matches!(member.state, MemberState::Reachable | MemberState::Suspect),
+                    out,
                 );
             }
             Event::MemberLeft(member) => self.note_unlisted(member.peer.id, GoneReason::OwnerLeft, out),
@@ -189,15 +195,7 @@ impl dyn LedgerRole + '_ {
     /// Tells the view what counts of an id now. `reason` is why a replica that it had is gone.
     fn show(&mut self, id: &SharedId, reason: GoneReason, out: &mut Vec<Report>) {
         self.before_showing(id);
-        let after = self.ledger().to_show(id);
-        let before = match &after {
-            Some(after) => self.ledger().showing.shown.insert(id.clone(), after.clone()),
-            None => self.ledger().showing.shown.remove(id),
-        };
-        for replica in before.iter().chain(&after) {
-            self.ledger().showing.decisions ^= replica.decision;
-        }
-        report_difference(before, after, reason, out);
+        self.ledger().update_view(id, reason, out);
     }
 }
 
@@ -237,7 +235,7 @@ impl Ledger {
         self.showing.note_changed(self.replicas.all().map(|(id, _)| id.clone()));
     }
 
-    fn note_reachable(&mut self, holder: NodeId, is_reachable: bool) {
+    fn note_reachable(&mut self, holder: NodeId, is_reachable: bool, out: &mut Vec<Report>) {
         if !self.others.set_reachable(holder, is_reachable) {
             return;
         }
@@ -249,20 +247,50 @@ impl Ledger {
                 }
             });
             let is_only_lease = matches!(self.replicas.of(&id), [only] if only.lease.is_some());
+            // A hand-over is reported before the loss of the holder, so that no listener takes the entry for lost.
+            if !is_reachable && self.showing.shown.get(&id).is_some_and(|shown| shown.last_served.is_some()) {
+                self.update_view(&id, GoneReason::Withdrawn, out);
+            }
             if !is_only_lease || !self.showing.shown.contains_key(&id) {
                 self.showing.changed.insert(id);
             }
         }
     }
 
-    fn to_show(&self, id: &SharedId) -> Option<ShownReplica> {
+    fn update_view(&mut self, id: &SharedId, reason: GoneReason, out: &mut Vec<Report>) {
         let history = self.history(id);
-        let winner = history.winner().filter(|replica| !replica.has_departed())?;
+        let winner = history.winner().filter(|replica| !replica.has_departed());
+        let after =
+            self.to_show_in_hand_over(id, &history, reason).or_else(|| Some(self.to_show(id, &history, winner?)));
+        let before = match &after {
+            Some(after) => self.showing.shown.insert(id.clone(), after.clone()),
+            None => self.showing.shown.remove(id),
+        };
+        for replica in before.iter().chain(&after) {
+            self.showing.decisions ^= replica.decision;
+        }
+        let hand_over = before.as_ref().and_then(|shown| shown.hand_over);
+        self.hand_overs.replace(id, hand_over, after.as_ref().and_then(|shown| shown.hand_over));
+        let failure = hand_over.and_then(|hand_over| self.hand_overs.reason_of_failure(hand_over, self.clock.now()));
+        report_difference(before, after, failure.unwrap_or(reason), out);
+    }
+
+    fn to_show_in_hand_over(&self, id: &SharedId, history: &IdHistory<'_>, reason: GoneReason) -> Option<ShownReplica> {
+        let shown = self.showing.shown.get(id)?;
+        let record = shown.last_served.as_ref()?;
+        let last = Replica::new(shown.holder, record.clone(), &record.unpack());
+        let hand_over = self.hand_over(&last, history, shown.hand_over, reason)?;
+        // Whether a removal without a token has ended the operator's changes depends on the replica.
+        let history = self.store.history(id, std::slice::from_ref(&last));
+        Some(ShownReplica { hand_over: Some(hand_over), ..self.to_show(id, &history, &last) })
+    }
+
+    fn to_show(&self, id: &SharedId, history: &IdHistory<'_>, winner: &Replica) -> ShownReplica {
         let mut shown = winner.instance.clone();
         // An operator may have taken a change back at an agent of an earlier release, which states nothing.
         if winner.holder_reads_statements && history.changes().next().is_some() {
             let instance = shown.unpack();
-            let changes = self.changes_in(&history, &instance);
+            let changes = self.changes_in(history, &instance);
             if !changes.are_applied_to(&instance) {
                 shown = Arc::new(changes.anticipate(Arc::unwrap_or_clone(instance))).into();
             }
@@ -274,7 +302,15 @@ impl Ledger {
             hasher.update(&rank.time_us.to_le_bytes());
         }
         let is_present = winner.presence == ReplicaPresence::Present;
-        Some(ShownReplica { holder: winner.holder, instance: shown, is_present, decision: hasher.digest() })
+        let is_served_entry = winner.lease.is_none() && winner.is_served() && winner.holder_reads_statements;
+        ShownReplica {
+            holder: winner.holder,
+            instance: shown,
+            is_present,
+            decision: hasher.digest(),
+            last_served: is_served_entry.then(|| winner.instance.clone()),
+            hand_over: None,
+        }
     }
 }
 
@@ -286,8 +322,11 @@ fn report_difference(
     out: &mut Vec<Report>,
 ) {
     let mut gone = before;
-    if let Some(ShownReplica { holder: owner, instance, is_present, .. }) = after {
+    if let Some(ShownReplica { holder: owner, instance, is_present, hand_over, .. }) = after {
         let same = gone.take_if(|before| before.holder == owner && before.instance.id() == instance.id());
+        if let Some(before) = same.as_ref().filter(|before| before.hand_over.is_some() != hand_over.is_some()) {
+            out.push(Report::HandOver { owner, instance: before.instance.clone(), begins: hand_over.is_some() });
+        }
         let was_present = same.as_ref().is_none_or(|before| before.is_present);
         match same.filter(|_| was_present || !is_present) {
             None => out.push(Report::Up { owner, instance: instance.clone() }),

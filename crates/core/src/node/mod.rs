@@ -448,6 +448,11 @@ impl Node {
         self.own_peer.me()
     }
 
+    /// The zone of this member; may be empty.
+    pub fn zone(&self) -> &str {
+        &self.config.zone
+    }
+
     /// The nonce of a known member's present start; `None` if the member is unknown.
     pub fn nonce_of(&self, id: NodeId) -> Option<u64> {
         self.roster.get(id).map(|entry| entry.peer.nonce)

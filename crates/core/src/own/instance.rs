@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::changes::{FieldChange, OperatorChanges};
+use super::changes::{FieldChange, Maintenance, OperatorChanges};
 use crate::records::shared::{IdSpace, WeightOverride};
 use crate::records::{Instance, InstanceStatus};
 
@@ -13,7 +13,7 @@ use crate::records::{Instance, InstanceStatus};
 /// | an operator's weight ends | when it is set to the stated weight | when a registration states another weight |
 /// | an operator's changes after a withdrawal | wait for the next registration | end |
 /// | the status `starting`, if it is stated again | has ended already | lasts until the checks pass |
-/// | the checks and the maintenance of the member | do not count | count |
+/// | the checks and the maintenance of the member | do not count | count, except at a stand-in |
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum OwnerKind {
     /// A program that embeds the library.
@@ -65,6 +65,10 @@ pub struct InstanceHealth {
     /// What another agent needs to hand on an instance without a lease, as JSON. It is published with the operator's
     /// changes, which earlier releases hide from clients, if the record has room for it.
     pub definition: Option<Arc<str>>,
+    /// Whether the member only stands in for the holder of this entry. Its own condition does not count then.
+    pub is_stand_in: bool,
+    /// The maintenance of an earlier holder, in which the entry stays.
+    pub inherited_maintenance: Option<Maintenance>,
     /// Metadata that is published too, if the record has room for it.
     pub marks: Vec<(&'static str, Arc<str>)>,
 }
@@ -164,9 +168,14 @@ impl OwnInstance {
         self.has_started || (self.health.checks.is_some() && !self.has_result(member, &InstanceStatus::Critical))
     }
 
+    /// Whether the maintenance and the checks of the member count for it.
+    pub(super) fn depends_on_member(&self) -> bool {
+        self.owner == OwnerKind::Agent && !self.health.is_stand_in
+    }
+
     /// Whether this is the worst result of its own checks, or of those of the member.
     pub(super) fn has_result(&self, member: &InstanceHealth, result: &InstanceStatus) -> bool {
         self.health.checks.as_ref() == Some(result)
-            || (self.owner == OwnerKind::Agent && member.checks.as_ref() == Some(result))
+            || (self.depends_on_member() && member.checks.as_ref() == Some(result))
     }
 }

@@ -55,7 +55,9 @@ pub(super) fn published(own: &OwnInstance, member: &MemberCondition) -> Arc<Inst
     }
     note_changes(&mut record, own);
     add_marks(&mut record, own, member);
-    mark_stall(&mut record, member);
+    if !own.health.is_stand_in {
+        mark_stall(&mut record, member);
+    }
     // Usually nothing differs, and the memory is shared.
     if record == *own.stated { Arc::clone(&own.stated) } else { Arc::new(record) }
 }
@@ -85,8 +87,10 @@ fn status(own: &OwnInstance, member: &MemberCondition) -> InstanceStatus {
     if own.changes.is_draining || *stated == InstanceStatus::Draining {
         return InstanceStatus::Draining;
     }
-    let of_member = member.maintenance.as_ref().filter(|_| own.owner == OwnerKind::Agent);
-    if let Some(maintenance) = own.changes.maintenance.as_ref().or(of_member) {
+    let of_member = member.maintenance.as_ref().filter(|_| own.depends_on_member());
+    if let Some(maintenance) =
+        own.changes.maintenance.as_ref().or(of_member).or(own.health.inherited_maintenance.as_ref())
+    {
         return maintenance.status();
     }
     let is_starting = *stated == InstanceStatus::Starting && !own.has_started(&member.health);
@@ -122,7 +126,8 @@ fn add_marks(record: &mut Instance, own: &OwnInstance, member: &MemberCondition)
         record.meta.remove(Instance::FLAPPING);
         record.meta.remove(Instance::STALLED);
     }
-    for (key, value) in own.health.marks.iter().chain(&member.health.marks) {
+    let of_member = member.health.marks.iter().filter(|_| own.depends_on_member());
+    for (key, value) in own.health.marks.iter().chain(of_member) {
         replace_if_it_fits(record, record.clone().with_meta(*key, Arc::clone(value)));
     }
 }

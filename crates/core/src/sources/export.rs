@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Import, ImportId, SourceEvent};
 use crate::membership::MemberState;
+use crate::records::shared::metadata::zone_of_instance;
 use crate::records::{Instance, InstanceStatus};
 use crate::view::{ServiceInstance, Status, ViewReader};
 
@@ -142,7 +143,7 @@ pub fn exported(one: &ServiceInstance) -> Option<Import> {
     if instance.status.is_serving() && !matches!(one.member.state, MemberState::Reachable | MemberState::Suspect) {
         instance.status = InstanceStatus::Critical;
     }
-    if instance.zone.is_none() && !one.member.zone.is_empty() {
+    if instance.zone.is_none() && !zone_of_instance(&one.instance, &one.member).is_empty() {
         instance.zone = Some(Arc::clone(&one.member.zone));
     }
     Some(Import { node: Arc::clone(&one.member.name), instance })

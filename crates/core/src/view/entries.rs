@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use super::directory::ServiceSlot;
 use super::lists::{InstanceKey, ListEntry as _, Lists};
+use super::owners::ListedOwners;
 use super::packed_entry::PackedEntry;
 use super::snapshot::{KeepReason, Service, ServiceInstance};
-use super::stand_in::stand_in;
-use crate::membership::{Member, NodeId};
+use crate::membership::NodeId;
 use crate::records::PackedInstance;
 use crate::time::Time;
 use crate::view::scope::LookupScope;
@@ -150,7 +150,7 @@ impl ServiceEntries {
     /// Applies the pending changes, and returns the snapshot that readers see from now on.
     pub(super) fn publish(
         &mut self,
-        members: &BTreeMap<NodeId, Arc<Member>>,
+        owners: &ListedOwners,
         now: Time,
         keep: Option<KeepReason>,
         revision: u64,
@@ -159,7 +159,7 @@ impl ServiceEntries {
             self.is_read = true;
             self.parts.iter_mut().for_each(ServicePart::unpack);
         }
-        self.apply_changes(members, now);
+        self.apply_changes(owners, now);
         let is_kept_anew = std::mem::replace(&mut self.keep, keep) != keep;
         for part in &mut self.parts {
             if std::mem::take(&mut part.has_changed) || is_kept_anew {
@@ -182,10 +182,10 @@ impl ServiceEntries {
         Arc::new(whole.with_unpacked(self.merged_lists.as_deref().cloned()))
     }
 
-    fn apply_changes(&mut self, members: &BTreeMap<NodeId, Arc<Member>>, now: Time) {
+    fn apply_changes(&mut self, owners: &ListedOwners, now: Time) {
         for (place, entry) in std::mem::take(&mut self.changed) {
             let mut offered = entry.and_then(|entry| {
-                let member = members.get(&place.1).cloned().or_else(|| stand_in(place.1, &entry.instance))?;
+                let member = owners.member_for(place.1, &entry.instance)?;
                 Some(PackedEntry::new(entry.instance, member, entry.is_present))
             });
             let its_part = offered.as_ref().map(|offered| self.part_for(&offered.instance));

@@ -10,6 +10,7 @@ mod entries;
 mod failover;
 mod lists;
 mod owned;
+mod owners;
 mod packed_entry;
 mod reader;
 mod regions;

@@ -8,6 +8,7 @@ use super::directory::{EditedShards, ServiceDirectory, ServiceSlot};
 use super::entries::{InstanceEntry, ServiceEntries};
 use super::failover::FailoverDirectory;
 use super::owned::OwnedInstances;
+use super::owners::ListedOwners;
 use super::reader::{Members, SharedView, ViewReader};
 use super::regions::Regions;
 use super::scope::LookupRegion;
@@ -30,7 +31,7 @@ use crate::view::sorted::Sorted;
 #[derive(Debug)]
 pub struct View {
     shared: Arc<SharedView>,
-    members: BTreeMap<NodeId, Arc<Member>>,
+    owners: ListedOwners,
     /// The same members, in the order in which readers see them.
     by_name: Members,
     services: ServiceTable,
@@ -62,7 +63,7 @@ impl View {
     pub fn new() -> Self {
         Self {
             shared: Arc::new(SharedView::new()),
-            members: BTreeMap::new(),
+            owners: ListedOwners::default(),
             by_name: Sorted::default(),
             services: ServiceTable::default(),
             by_owner: BTreeMap::new(),
@@ -116,7 +117,7 @@ impl View {
     /// The number of members, services and instances in the view.
     pub fn sizes(&self) -> Sizes {
         Sizes {
-            members: self.members.len(),
+            members: self.owners.members.len(),
             services: self.services.len(),
             instances: self.by_owner.values().map(OwnedInstances::len).sum(),
             guarded: self.preserved,
@@ -150,6 +151,14 @@ impl View {
             Report::Changed { owner, instance, .. } => {
                 let is_absent = self.by_owner.get(owner).is_some_and(|owned| owned.is_absent(instance.id()));
                 self.put(*owner, instance, !is_absent);
+            }
+            Report::HandOver { owner, instance, begins } => {
+                if *begins {
+                    self.owners.begin_hand_over(*owner, instance.id());
+                } else {
+                    self.owners.end_hand_over(*owner, instance.id());
+                }
+                self.put(*owner, instance, true);
             }
             Report::Down { owner, instance, reason: GoneReason::OwnerDown } => self.put(*owner, instance, false),
             Report::Down { owner, instance, .. } => self.remove(*owner, instance.id()),
@@ -215,7 +224,7 @@ impl View {
     /// Whether the member knows other members, and has fetched their records.
     #[doc(hidden)]
     pub fn knows_others(&self) -> bool {
-        self.members.len() > 1 && !self.lacks_records
+        self.owners.members.len() > 1 && !self.lacks_records
     }
 
     /// Publishes one service. Changes to the service directory are only collected in `edited`.
@@ -224,7 +233,7 @@ impl View {
         let keep = self.keep_reason.or(self.shared.status.is_isolated().then_some(KeepReason::Isolated));
         let was_guarded = entry.mass_drop().is_some();
         let revision = self.shared.published.load(Ordering::Relaxed) + 1;
-        let now = entry.publish(&self.members, self.now, keep, revision);
+        let now = entry.publish(&self.owners, self.now, keep, revision);
         let dropped = entry.mass_drop();
         let is_gone = entry.is_empty();
         match &entry.slot {
@@ -296,6 +305,7 @@ impl View {
     }
 
     fn remove(&mut self, owner: NodeId, key: &Key) {
+        self.owners.end_hand_over(owner, key);
         let Some(owned) = self.by_owner.get_mut(&owner) else { return };
         let Some(instance) = owned.take(key) else { return };
         if owned.len() == 0 {
@@ -318,7 +328,7 @@ impl View {
     fn member_changed(&mut self, member: &Arc<Member>) {
         let id = member.peer.id;
         self.forget_name(id);
-        self.members.insert(id, Arc::clone(member));
+        self.owners.members.insert(id, Arc::clone(member));
         self.by_name.put(Arc::clone(member), by_name(member));
         self.members_changed = true;
         let entries: Vec<_> = self.by_owner.get(&id).into_iter().flat_map(OwnedInstances::entries).collect();
@@ -328,17 +338,22 @@ impl View {
     }
 
     fn forget_name(&mut self, id: NodeId) {
-        if let Some(before) = self.members.remove(&id) {
+        if let Some(before) = self.owners.members.remove(&id) {
             self.by_name.take(by_name(&before));
             self.members_changed = true;
         }
     }
 
-    /// Removes a member and its instances. Events that remove the same instances may come before or after.
+    /// Removes a member and its instances, except those in a hand-over. Events that remove the same instances may come
+    /// before or after.
     fn drop_member(&mut self, id: NodeId) {
         self.forget_name(id);
         for entry in self.by_owner.remove(&id).unwrap_or_default().entries() {
-            self.take_out(id, &entry.instance);
+            if self.owners.former_holder(id, entry.instance.id()).is_some() {
+                self.by_owner.entry(id).or_default().put(&entry);
+            } else {
+                self.take_out(id, &entry.instance);
+            }
         }
     }
 }

@@ -108,7 +108,12 @@ impl EventStream {
     /// # Errors
     /// This reader was too slow and lost the oldest events. The next call continues with the events that are left.
     pub async fn next(&mut self) -> Option<Result<Event, Lagged>> {
-        Some(self.next_report().await?.map(Report::into_event))
+        loop {
+            match self.next_report().await? {
+                Ok(report) if !report.is_event() => {}
+                next => return Some(next.map(Report::into_event)),
+            }
+        }
     }
 
     /// Like [`next`](Self::next), but decodes no instance.
@@ -123,7 +128,9 @@ impl EventStream {
 
     /// Returns the next event if it has arrived already, and `None` otherwise. Does not wait.
     pub fn try_next(&mut self) -> Option<Result<Event, Lagged>> {
-        Some(self.try_next_report()?.map(Report::into_event))
+        let next =
+            std::iter::from_fn(|| self.try_next_report()).find(|next| next.as_ref().map_or(true, Report::is_event));
+        Some(next?.map(Report::into_event))
     }
 
     /// Like [`try_next`](Self::try_next), but decodes no instance.

@@ -436,7 +436,7 @@ fn last_known(able: &[&ServiceInstance], too_few: bool) -> Selection {
 
 /// The zone of the instance, or else that of its member; empty if neither names one.
 pub fn zone_of(offered: &ServiceInstance) -> &str {
-    offered.instance.zone.as_deref().unwrap_or(&offered.member.zone)
+    tidings_core::ledger::metadata::zone_of_instance(&offered.instance, &offered.member)
 }
 
 fn lies_in(zone: &str, wanted: &str) -> bool {

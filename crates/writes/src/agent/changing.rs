@@ -108,6 +108,7 @@ impl AgentWrites {
             self.own.records_in_maintenance(maintenance.clone()).try_for_each(|record| check_size(&record))?;
         }
         self.own.set_member_maintenance(maintenance);
+        self.update_entry_definitions();
         self.note_changed(None);
         Ok(self.answer_after_save(Promise::default()))
     }

@@ -6,6 +6,7 @@
 //! - `access`: the rights that they need
 //! - `saving`: what goes to the data directory, and what must wait for it; `restoring`: what comes back from there
 //! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
+//! - `entry_health`: what an entry takes along from agent to agent
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
 
@@ -14,6 +15,7 @@ mod answers;
 mod changing;
 mod checking;
 mod counts;
+mod entry_health;
 mod registering;
 mod restoring;
 mod saving;
@@ -43,7 +45,6 @@ pub use standing_in::STANDS_IN_BELOW;
 
 use crate::completion::check_size;
 use crate::definition::Origin;
-use crate::entry_definition::EntryDefinition;
 use crate::error::LocalServiceError;
 use crate::instance_table::InstanceTable;
 use crate::ledger::AgentLedger;
@@ -89,6 +90,8 @@ pub struct AgentSetup {
 #[derive(Debug)]
 pub struct AgentWrites {
     setup: AgentSetup,
+    /// The zone of the member, if it has one.
+    zone: Option<Arc<str>>,
     own: OwnInstances,
     ledger: AgentLedger,
     table: InstanceTable,
@@ -120,6 +123,7 @@ impl AgentWrites {
         let statements = saved.as_mut().map(|saved| std::mem::take(&mut saved.statements));
         let mut started = Self {
             setup,
+            zone: None,
             own: member.own,
             ledger: AgentLedger::start(member.ledger, statements),
             table: InstanceTable::default(),
@@ -242,13 +246,7 @@ impl AgentWrites {
             InstanceHealth { warning_weight: registration.warning_weight, ..health_of(&registration.checks) };
         let describe = |warning| (self.setup.describe_weights)(own.stated(), own.weight(), warning);
         health.marks.extend(registration.warning_weight.and_then(describe));
-        if standing_in::is_entry(own) {
-            let status = own.stated().status.clone();
-            let checks = saving::checks_of_clients(&registration.checks);
-            health.definition =
-                EntryDefinition { status, warning_weight: registration.warning_weight, checks }.to_json(own.stated());
-        }
-        health
+        if standing_in::is_entry(own) { self.entry_health(own, registration, health) } else { health }
     }
 
     /// Checks that the node would take the record of this instance.
@@ -340,6 +338,9 @@ impl AgentWrites {
 
     fn end_due_maintenance(&mut self) {
         for id in self.own.end_due_maintenance() {
+            if id.is_member() {
+                self.update_entry_definitions();
+            }
             self.note_changed(Some(&id).filter(|id| !id.is_member()));
             self.saving.save_soon(self.now());
         }
@@ -360,6 +361,8 @@ impl MemberWrites for AgentWrites {
     fn follow(&mut self, node: &mut Node, reports: &mut Vec<Report>) {
         if !std::mem::replace(&mut self.has_read_headers, true) {
             node.repeat_headers();
+            self.zone = Some(node.zone()).filter(|zone| !zone.is_empty()).map(Arc::from);
+            self.update_entry_definitions();
         }
         self.withhold_entries_of_revoked(node, reports);
         follow_node(node, reports, &mut self.own, &mut self.ledger);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::answers::Promise;
+use super::entry_health::ReplacedEntry;
 use super::{AgentSetup, AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX, WriteTicket};
 use crate::checks::{Check, CheckOutcome, Level};
 use crate::completion::{check_size, complete, complete_with_private_keys};
@@ -16,6 +17,7 @@ use crate::registered_instance::{CheckStates, RegisteredInstance};
 use crate::rights::WriteRights;
 use crate::rule_keys::check_no_rule_keys;
 use crate::saved::SavedInstance;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::InputError;
 use tidings_core::ledger::metadata::{GUARDED, HOLDER_ONLY, OPERATOR_CHANGES};
 use tidings_core::ledger::{IdSpace, Rank};
@@ -54,6 +56,7 @@ struct RequestPlan {
     added_bytes: u64,
     /// Whether the instance moves here from another agent. That adds nothing to what members keep.
     is_move: bool,
+    replaced: ReplacedEntry,
 }
 
 /// Checks that an agent without registrations, and with the name `member`, would take all of these.
@@ -163,7 +166,8 @@ impl AgentWrites {
             let restored = self.restored_check(saved);
             self.table.insert_check(Some(&id), restored);
         }
-        self.update_health(Some(&id));
+        self.table.set_inherited_maintenance(&id, saved.inherited_maintenance);
+        self.reconcile_entry_health(&id);
         Ok(promise)
     }
 
@@ -216,6 +220,9 @@ impl AgentWrites {
         Rank { time_us: u64::MAX, writer: NodeId(u64::MAX), edits: 0 }.write(&mut definition.instance);
         check_size(&definition.instance)?;
         let mut request = RequestPlan { is_move: cause != ReplicaCause::Registration, ..RequestPlan::default() };
+        if cause == ReplicaCause::Registration {
+            request.replaced = self.replaced_entry(&definition.instance).unwrap_or_default();
+        }
         let mut planned = self.plan(definition, existing, &mut request)?;
         // This is the last check, because the ledger may state something once the replica has passed it.
         self.rank(&mut replica, cause)?;
@@ -223,6 +230,7 @@ impl AgentWrites {
         planned.own.restate(Arc::new(with_override(&replica, &changes).unwrap_or(replica)));
         planned.own.changes = OperatorChanges { status: None, ..changes };
         let id = self.make(planned);
+        self.reconcile_entry_health(&id);
         self.defer_until_saved(&id);
         Ok(Promise { records: vec![id], ..Promise::shared() })
     }
@@ -253,7 +261,8 @@ impl AgentWrites {
         }
         let checks = self.plan_checks(&definition, existing, request)?;
         let ServiceDefinition { instance, origin, external, warning_weight, reports, .. } = definition;
-        let registration = RegisteredInstance { origin, external, warning_weight, checks };
+        let inherited_maintenance = request.replaced.inherited_maintenance.take();
+        let registration = RegisteredInstance { origin, external, warning_weight, checks, inherited_maintenance };
         let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(instance), OwnerKind::Agent, serial);
         own.health = self.health(&own, &registration);
@@ -299,16 +308,18 @@ impl AgentWrites {
         let id = &definition.instance.id;
         let origin = definition.origin;
         let before = self.table.checks_of(Some(id)).cloned().unwrap_or_default();
-        // A token for the earlier service must leave no check on this one.
-        let goes_on = self.registered(id).is_some_and(|(own, _)| own.stated().service == definition.instance.service);
+        let earlier = self.earlier_checks(&definition.instance, request);
         let is_shared = IdSpace::of(&definition.instance).is_some();
-        let mut checks = before.clone();
+        let mut checks = earlier.clone();
         checks.retain(|_, state| {
             // The last registration of a shared instance says whether it has a lease.
-            goes_on && existing.keeps_check_of(state.origin) && !(is_shared && state.check.is_lease)
+            existing.keeps_check_of(state.origin) && !(is_shared && state.check.is_lease)
         });
+        if let Some(taken) = checks.keys().find(|check| self.is_check_id_taken(check, id, request)) {
+            return Err(LocalServiceError::CheckIdInUse { id: taken.chars().take(64).collect() });
+        }
         for check in self.named_checks(definition, request)? {
-            let replaced = before.get(&check.id).filter(|_| goes_on).cloned();
+            let replaced = earlier.get(&check.id).cloned();
             checks.insert(Arc::clone(&check.id), self.defined_check(check, origin, replaced));
         }
         self.check_limit("checks of an instance", checks.len(), CHECKS_MAX)?;
@@ -323,6 +334,19 @@ impl AgentWrites {
         request.check_ids.extend(before.into_keys().map(|check| (check, false)));
         request.check_ids.extend(checks.keys().map(|check| (Arc::clone(check), true)));
         Ok(checks)
+    }
+
+    /// The checks of the registration that this one replaces, here or at another agent.
+    fn earlier_checks(&mut self, instance: &Instance, request: &mut RequestPlan) -> CheckStates {
+        if let Some(saved) = request.replaced.checks_elsewhere.take() {
+            return saved
+                .into_iter()
+                .map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved)))
+                .collect_tree();
+        }
+        // A token for the earlier service must leave no check on this one.
+        let here = self.registered(&instance.id).filter(|(own, _)| own.stated().service == instance.service);
+        here.map(|(_, registration)| registration.checks.clone()).unwrap_or_default()
     }
 
     /// Validates the checks of a definition, and gives an id to those without one.

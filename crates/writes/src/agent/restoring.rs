@@ -122,8 +122,13 @@ impl AgentWrites {
             Rank::of(&stated).write(&mut stated);
         }
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved)));
-        let registration =
-            RegisteredInstance { checks: checks.collect_tree(), origin: Origin::Client, external, warning_weight };
+        let registration = RegisteredInstance {
+            checks: checks.collect_tree(),
+            origin: Origin::Client,
+            external,
+            warning_weight,
+            inherited_maintenance: saved.inherited_maintenance,
+        };
         let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(stated), OwnerKind::Agent, serial);
         own.changes = changes;

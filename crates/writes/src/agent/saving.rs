@@ -261,6 +261,7 @@ impl AgentWrites {
             saved.wildcards = Some(SavedWildcards::of(own.stated())).filter(SavedWildcards::has_any);
             saved.external = registration.external.clone();
             saved.warning_weight = registration.warning_weight;
+            saved.inherited_maintenance.clone_from(&registration.inherited_maintenance);
             saved.has_statements = own.is_shared();
         }
         (!saved.is_empty()).then_some(saved)

@@ -137,13 +137,16 @@ impl AgentWrites {
     pub(super) fn apply_action(&mut self, key: &Key, action: ReplicaAction) {
         let revision = self.revision;
         match action {
-            ReplicaAction::Serve(changes) => self.apply_changes(key, changes),
+            ReplicaAction::Serve(changes) => {
+                self.apply_changes(key, changes);
+                self.reconcile_entry_health(key);
+            }
             ReplicaAction::Withdraw => {
                 tracing::debug!(target: SERVICES_LOG, id = %key, "withdrawn: it has ended, or has moved to another agent");
                 self.remove_instance(key);
             }
             ReplicaAction::Withhold => {
-                self.set_withheld(key, self.saved_row(key));
+                self.withhold_own(key);
                 let id = self.shared_replica(key).and_then(|replica| SharedId::of(&replica));
                 if let Some(id) = &id {
                     self.ledger.end_changes_of(id);

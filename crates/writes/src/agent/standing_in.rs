@@ -50,7 +50,7 @@ impl AgentWrites {
                 continue;
             }
             if self.ledger.drop_orphan_if_maybe_removed(&id, &replica) {
-                self.withhold_replica_of_other(&replica);
+                self.withhold_replica_of_other(&replica, false);
                 continue;
             }
             match self.stand_in_for(&replica, node) {

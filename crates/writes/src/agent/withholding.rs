@@ -10,7 +10,7 @@ use crate::SERVICES_LOG;
 use crate::entry_definition::EntryDefinition;
 use crate::error::LocalServiceError;
 use crate::rights::WriteRights;
-use crate::saved::SavedInstance;
+use crate::saved::{SavedInstance, WithheldCause};
 use tidings_core::effect::Report;
 use tidings_core::ledger::{Rank, Replica, SharedId};
 use tidings_core::node::Node;
@@ -62,7 +62,7 @@ impl AgentWrites {
         Ok(self.answer_after_save(Promise::default()))
     }
 
-    pub(super) fn set_withheld(&mut self, id: &Key, entry: Option<SavedInstance>) {
+    fn set_withheld(&mut self, id: &Key, entry: Option<SavedInstance>) {
         match entry {
             Some(entry) => {
                 self.withholding.entries.insert(id.clone(), entry);
@@ -85,14 +85,22 @@ impl AgentWrites {
             }
             let record = instance.unpack();
             if self.ledger.end_entry_of_revoked(*owner, &record) {
-                self.withhold_replica_of_other(&Replica::new(*owner, instance.clone(), &record));
+                self.withhold_replica_of_other(&Replica::new(*owner, instance.clone(), &record), true);
             }
         }
     }
 
-    pub(super) fn withhold_replica_of_other(&mut self, replica: &Replica) {
-        let entry = EntryDefinition::of(replica).unwrap_or_default().into_entry(&replica.instance.unpack());
+    pub(super) fn withhold_replica_of_other(&mut self, replica: &Replica, is_revoked: bool) {
+        let mut entry = EntryDefinition::of(replica).unwrap_or_default().into_entry(&replica.instance.unpack());
+        entry.withheld = Some(WithheldCause { holder: self.member_name(replica.holder), is_revoked });
         self.set_withheld(replica.instance.id(), Some(entry));
+    }
+
+    pub(super) fn withhold_own(&mut self, id: &Key) {
+        // A stand-in has withheld the entry of a revoked holder before it reconciles its own replica.
+        let known = self.withholding.entries.get(id).and_then(|entry| entry.withheld.clone());
+        let cause = known.unwrap_or_else(|| WithheldCause { holder: self.setup.name.to_string(), is_revoked: false });
+        self.set_withheld(id, self.saved_row(id).map(|row| SavedInstance { withheld: Some(cause), ..row }));
     }
 
     /// Drops the entries whose id a client has registered or removed since, and warns of new ones.

@@ -19,7 +19,7 @@ const NEXT_AGENTS_AFTER: Duration = Duration::from_secs(2);
 /// When an agent tries again to stand in for an orphan.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// The entries of the cluster. An *orphan* is one that no agent serves.
+/// The entries of the cluster. An *orphan* is one that no agent serves, or whose stand-in needs a second opinion.
 #[derive(Default, Debug)]
 pub(super) struct LastingEntries {
     /// Each with the record that the journal has. That is `None` for an own replica, which is saved as a service.
@@ -133,6 +133,23 @@ impl AgentLedger {
         was_registered
     }
 
+    /// Whether another agent serves a senior replica of the same registration.
+    pub(crate) fn has_served_senior(&self, id: &SharedId, entry: &Instance) -> bool {
+        let rank = Rank::of(entry);
+        let seniority = (rank, entry.registered_at, self.ledger.me);
+        self.ledger
+            .replicas
+            .of(id)
+            .iter()
+            .any(|other| other.rank == rank && other.is_served() && other.seniority() > seniority)
+    }
+
+    /// When an operator has last ended the maintenance of an id, by the hybrid logical clock; 0 if none has.
+    pub(crate) fn maintenance_ended_us(&self, id: &SharedId) -> u64 {
+        let end = self.ledger.history(id).changes().find(|change| change.claim == Claim::Maintenance(None));
+        end.map_or(0, |end| end.rank.time_us)
+    }
+
     /// Whether a client has removed a registration without a lease. A precaution of an agent does not count.
     pub(crate) fn is_removed_by_client(&self, id: &SharedId, rank: Rank) -> bool {
         let mut history = self.ledger.history(id);
@@ -161,7 +178,13 @@ impl AgentLedger {
         } else {
             self.entries.stand_ins.remove(id);
         }
-        self.follow_orphan(id, entry.as_ref().filter(|replica| !replica.is_served()).map(|replica| replica.holder));
+        self.follow_orphan(
+            id,
+            entry
+                .as_ref()
+                .filter(|replica| !replica.is_served() || replica.needs_second_opinion)
+                .map(|replica| replica.holder),
+        );
         if let Some(arrived) = entry.filter(|replica| before.is_none() && replica.holder != self.ledger.me) {
             self.note_arrival(id, arrived.rank);
         }

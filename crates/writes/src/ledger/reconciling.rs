@@ -112,12 +112,15 @@ impl AgentLedger {
 
     /// Whether a holder that answers has yet to apply the operator's changes of this id.
     pub(crate) fn awaits_holder(&self, id: &SharedId) -> bool {
-        let replica = self
-            .ledger
-            .current(id)
-            .filter(|replica| replica.has_live_holder())
-            .map(|replica| replica.instance.unpack());
-        replica.is_some_and(|replica| !self.ledger.changes_for(&replica).are_applied_to(&replica))
+        let Some(replica) = self.ledger.current(id).filter(|replica| replica.has_live_holder()) else { return false };
+        let instance = replica.instance.unpack();
+        let of_holder = EntryDefinition::of(replica).and_then(|definition| definition.holder_maintenance);
+        !self.ledger.changes_for(&instance).are_applied_to(&instance)
+            || of_holder.is_some_and(|maintenance| maintenance.after_us < self.maintenance_ended_us(id))
+    }
+
+    pub(crate) fn reconcile_at(&mut self, key: &Key, at: Time) {
+        self.reconciling.schedule(key, at);
     }
 
     /// Notes which replicas of an id need reconciliation, after its replicas or statements have changed.
@@ -126,7 +129,9 @@ impl AgentLedger {
         if let Some(winner) = history.winner() {
             self.sessions.note_holder(winner, self.ledger.me);
         }
-        if history.replicas.len() > 1 || !history.statements.is_empty() {
+        // A stand-in may have given its second opinion to one that is gone now.
+        let has_stand_in = history.replicas.iter().any(Replica::is_stand_in);
+        if has_stand_in || history.replicas.len() > 1 || !history.statements.is_empty() {
             self.schedule_own_replicas(id);
         }
     }

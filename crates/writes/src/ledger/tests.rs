@@ -489,3 +489,28 @@ for time in order { arrive(&mut ledger, time, kinds[time]); }
         prop_assert_eq!(ledger.reconcile(&other), ReplicaAction::Serve(OperatorChanges::default()));
     }
 }
+
+#[test]
+fn a_hand_over_ends_with_a_removal_or_at_its_time_limit() {
+    for is_removed in [false, true] {
+        let entry = registered(&mut agent(1), "web/1", 0);
+        let mut ledger = agent(2);
+        see(&mut ledger, NodeId(1), &entry);
+        let reports_at = |ledger: &mut AgentLedger, seconds, mut reports| {
+            set_clocks(&mut ledger.ledger, Duration::from_secs(seconds));
+            ledger.role().follow(&mut reports);
+            reports
+        };
+        let left = Report::Down { owner: NodeId(1), instance: Arc::new(entry).into(), reason: GoneReason::OwnerLeft };
+        assert!(matches!(reports_at(&mut ledger, 0, vec![left])[..], [Report::HandOver { begins: true, .. }]));
+        assert!(reports_at(&mut ledger, 29, Vec::new()).is_empty());
+        assert_eq!(ledger.next_wake(), Some(Duration::from_secs(30).into()));
+        if is_removed {
+            remove(&mut ledger, "web/1", Retention::Lasting);
+        }
+        let reports = reports_at(&mut ledger, if is_removed { 29 } else { 30 }, Vec::new());
+        let expected = if is_removed { GoneReason::Withdrawn } else { GoneReason::OwnerLeft };
+        assert!(matches!(reports[..], [Report::Down { reason, .. }] if reason == expected), "{reports:?}");
+        assert_eq!(ledger.next_wake(), None);
+    }
+}

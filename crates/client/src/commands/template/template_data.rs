@@ -175,7 +175,11 @@ fn member(member: &MemberJson) -> TemplateMember {
 fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<TemplateInstance> {
     let record = &listed.record;
     let text = |text: &Option<Arc<str>>| text.as_deref().unwrap_or_default().to_owned();
-    let zone = record.zone.as_deref().or_else(|| zones.get(listed.member_id.as_str()).copied());
+    let zone = listed
+        .entry_zone
+        .as_deref()
+        .or(record.zone.as_deref())
+        .or_else(|| zones.get(listed.member_id.as_str()).copied());
     let unhealthy_reason = listed.unhealthy_reason.clone().unwrap_or_default();
     let addresses = record.addresses.iter();
     Some(TemplateInstance {

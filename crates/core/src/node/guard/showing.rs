@@ -79,7 +79,7 @@ impl Node {
     fn allowed_part(&mut self, report: Report, permissions: &Permissions) -> Option<Report> {
         let was_shown = |instance: &PackedInstance| permissions.check_instance(instance).is_ok();
         match &report {
-            Report::Event(_) => Some(report),
+            Report::Event(_) | Report::HandOver { .. } => Some(report),
             Report::Up { owner, instance } => self.may_show(*owner, instance, permissions).then_some(report),
             Report::Down { instance, .. } => was_shown(instance).then_some(report),
             Report::Changed { owner, before, instance } => {

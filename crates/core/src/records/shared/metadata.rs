@@ -6,7 +6,8 @@ use serde::Deserialize;
 
 use super::rank::Rank;
 use super::shared_id::{IdSpace, SessionKey, SharedId, name_on_node};
-use crate::records::Instance;
+use crate::membership::{Member, NodeId};
+use crate::records::{Instance, InstanceStatus};
 
 /// The key with the rank of a registration. Agents of 0.1.2 keep it when they take a replica over, and only then.
 pub const RANK: &str = "tidings-taken-over";
@@ -96,6 +97,28 @@ impl Rank {
 pub(crate) fn is_written_by_holder(instance: &Instance) -> bool {
     let mark = text(instance, RANK).split_once('/').and_then(|(_, time)| u64::from_str_radix(time, 16).ok());
     mark == Some(instance.registered_at)
+}
+
+/// Whether the stand-in of an entry says in its definition that a check of the entry fails there.
+pub(crate) fn needs_second_opinion(entry: &Instance) -> bool {
+    let changes = || serde_json::from_str::<serde_json::Value>(text(entry, OPERATOR_CHANGES)).unwrap_or_default();
+    entry.status == InstanceStatus::Critical && changes()["definition"]["needs_second_opinion"] == true
+}
+
+/// Whether `owner` publishes this instance only as the stand-in for the holder of an entry.
+pub fn is_at_stand_in(instance: &Instance, owner: NodeId) -> bool {
+    instance.meta.contains_key(RANK)
+        && Rank::of(instance).is_stand_in_at(owner, instance.registered_at)
+        && NamedLease::of(instance).is_none()
+}
+
+/// The zone of an instance: its own, or else that of its member. That of a stand-in does not count.
+pub fn zone_of_instance<'a>(instance: &'a Instance, member: &'a Member) -> &'a str {
+    match &instance.zone {
+        Some(zone) => zone,
+        None if member.zone.is_empty() || is_at_stand_in(instance, member.peer.id) => "",
+        None => &member.zone,
+    }
 }
 
 /// The lease that a shared instance names.

@@ -23,7 +23,7 @@ const ASKS_AT_ONCE: usize = 16;
 /// The result of a change that an agent makes.
 pub type ChangeFuture = Pin<Box<dyn Future<Output = Result<ChangedInstance, OwnerRefusal>> + Send>>;
 
-type ChangeFn = dyn Fn(Key, OperatorChange) -> ChangeFuture + Send + Sync;
+type ChangeFn = dyn Fn(Key, OperatorChange, bool) -> ChangeFuture + Send + Sync;
 type StatsFn = dyn Fn() -> Vec<(&'static str, u64)> + Send + Sync;
 
 /// Which requests need a token.
@@ -112,9 +112,10 @@ impl OperatorDesk {
         self.parts().is_starting
     }
 
-    /// Lets `change` make the changes. The library makes only those of instances that `change` does not know. The
-    /// function and its future run on the member's thread, and must not block.
-    pub fn serve_changes(&self, change: impl Fn(Key, OperatorChange) -> ChangeFuture + Send + Sync + 'static) {
+    /// Lets `change` make the changes. Its last argument says whether the asking agent has checked a token. The library
+    /// makes only those of instances that `change` does not know. The function and its future run on the member's
+    /// thread, and must not block.
+    pub fn serve_changes(&self, change: impl Fn(Key, OperatorChange, bool) -> ChangeFuture + Send + Sync + 'static) {
         self.parts().changes = Some(Arc::new(change));
     }
 
@@ -152,9 +153,9 @@ impl OperatorDesk {
         Ok(())
     }
 
-    pub(super) fn agents_change(&self, id: &Key, change: &OperatorChange) -> Option<ChangeFuture> {
+    pub(super) fn agents_change(&self, id: &Key, change: &OperatorChange, has_token: bool) -> Option<ChangeFuture> {
         let serve = self.parts().changes.clone()?;
-        Some(serve(id.clone(), change.clone()))
+        Some(serve(id.clone(), change.clone(), has_token))
     }
 
     pub(super) fn with_added_stats(&self, own: impl Iterator<Item = (&'static str, u64)>) -> BTreeMap<String, u64> {

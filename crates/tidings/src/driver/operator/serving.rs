@@ -164,7 +164,7 @@ async fn answer(
     Ok(match subject {
         OperatorSubject::Change { id, change } => {
             check_service(registry, id, client)?;
-            OperatorAnswer::Changed(apply_in_time(registry, id, change).await?.into())
+            OperatorAnswer::Changed(apply_in_time(registry, id, change, client.has_token).await?.into())
         }
         OperatorSubject::Stats => OperatorAnswer::Stats(desk.with_added_stats(registry.stats().await?.each())),
         OperatorSubject::Settings => OperatorAnswer::Settings(desk.settings()),
@@ -199,13 +199,14 @@ async fn apply_in_time(
     registry: &Registry,
     id: &Key,
     change: &OperatorChange,
+    has_token: bool,
 ) -> Result<ChangedInstance, OwnerRefusal> {
     let (delay, wait_max) = (registry.driver().shared().drain_delay.span(), Duration::from_millis(DRAIN_WAIT_MAX_MS));
     if delay <= wait_max || !matches!(change, OperatorChange::Drain { .. }) {
-        return apply(registry, id, change).await;
+        return apply(registry, id, change, has_token).await;
     }
     let (own, key, change) = (registry.clone(), id.clone(), change.clone());
-    let mut drain = tokio::spawn(async move { apply(&own, &key, &change).await });
+    let mut drain = tokio::spawn(async move { apply(&own, &key, &change, has_token).await });
     let ended = match (tokio::time::timeout(wait_max, &mut drain).await, own_record(registry, id)) {
         (Ok(ended), _) => ended,
         (Err(_), Some(draining)) => return Ok(ChangedInstance::published(draining)),
@@ -221,12 +222,17 @@ fn own_record(registry: &Registry, id: &Key) -> Option<Instance> {
     Some(Arc::unwrap_or_clone(own.instance.unpack()))
 }
 
-async fn apply(registry: &Registry, id: &Key, change: &OperatorChange) -> Result<ChangedInstance, OwnerRefusal> {
+async fn apply(
+    registry: &Registry,
+    id: &Key,
+    change: &OperatorChange,
+    has_token: bool,
+) -> Result<ChangedInstance, OwnerRefusal> {
     let mut change = change.clone();
     if let OperatorChange::Drain { timeout_ms } = &mut change {
         *timeout_ms = DRAIN_WAIT_MAX_MS.min(*timeout_ms);
     }
-    if let Some(by_agent) = registry.seam().operator_desk().agents_change(id, &change) {
+    if let Some(by_agent) = registry.seam().operator_desk().agents_change(id, &change, has_token) {
         match by_agent.await {
             Err(refusal) if refusal.kind == OwnerRefusalKind::NoSuchInstance => {}
             result => return result,

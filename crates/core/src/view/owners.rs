@@ -1,0 +1,61 @@
+//! The member that each instance is listed with. An entry does not share the health of the agent that holds it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::stand_in::stand_in;
+use crate::membership::{Member, MemberState, NodeId};
+use crate::records::shared::metadata::NamedLease;
+use crate::records::{Key, PackedInstance};
+
+/// The members of a view, and the former holders of the entries that are in a hand-over.
+#[derive(Default, Debug)]
+pub(super) struct ListedOwners {
+    pub(super) members: BTreeMap<NodeId, Arc<Member>>,
+    former_holders: BTreeMap<NodeId, FormerHolder>,
+}
+
+#[derive(Debug)]
+struct FormerHolder {
+    member: Arc<Member>,
+    entries: BTreeSet<Key>,
+}
+
+impl ListedOwners {
+    /// `None` while the owner is not known.
+    pub(super) fn member_for(&self, owner: NodeId, instance: &PackedInstance) -> Option<Arc<Member>> {
+        if let Some(former) = self.former_holder(owner, instance.id()) {
+            return Some(Arc::clone(former));
+        }
+        let is_entry = || instance.is_shared() && NamedLease::of(&instance.unpack()).is_none();
+        match self.members.get(&owner) {
+            // A suspicion begins no hand-over yet.
+            Some(member) if member.state == MemberState::Suspect && is_entry() => Some(as_reachable(member)),
+            Some(member) => Some(Arc::clone(member)),
+            None => stand_in(owner, instance),
+        }
+    }
+
+    /// `None` unless the entry is in a hand-over.
+    pub(super) fn former_holder(&self, owner: NodeId, id: &Key) -> Option<&Arc<Member>> {
+        self.former_holders.get(&owner).filter(|former| former.entries.contains(id)).map(|former| &former.member)
+    }
+
+    pub(super) fn begin_hand_over(&mut self, owner: NodeId, id: &Key) {
+        let Some(member) = self.members.get(&owner) else { return };
+        let new = || FormerHolder { member: as_reachable(member), entries: BTreeSet::new() };
+        self.former_holders.entry(owner).or_insert_with(new).entries.insert(id.clone());
+    }
+
+    pub(super) fn end_hand_over(&mut self, owner: NodeId, id: &Key) {
+        let Some(former) = self.former_holders.get_mut(&owner) else { return };
+        former.entries.remove(id);
+        if former.entries.is_empty() {
+            self.former_holders.remove(&owner);
+        }
+    }
+}
+
+fn as_reachable(member: &Member) -> Arc<Member> {
+    Arc::new(Member { state: MemberState::Reachable, has_ended: false, ..member.clone() })
+}

@@ -1,0 +1,109 @@
+//! What decides the health of an entry, whichever agent serves it.
+
+use std::time::Duration;
+
+use super::AgentWrites;
+use super::saving::checks_of_clients;
+use super::standing_in::is_entry;
+use crate::checks::Level;
+use crate::entry_definition::EntryDefinition;
+use crate::registered_instance::RegisteredInstance;
+use crate::saved::{HolderMaintenance, SavedCheck};
+use tidings_core::ledger::{Rank, SharedId};
+use tidings_core::own::{InstanceHealth, OwnInstance};
+use tidings_core::records::{Host, Instance, Key};
+
+/// What a registration keeps of the entry that it replaces.
+#[derive(Default)]
+pub(super) struct ReplacedEntry {
+    /// `None` unless another agent serves the entry.
+    pub(super) checks_elsewhere: Option<Vec<SavedCheck>>,
+    pub(super) inherited_maintenance: Option<Box<HolderMaintenance>>,
+}
+
+impl AgentWrites {
+    /// Adds what only an entry has to the results of its checks.
+    pub(super) fn entry_health(
+        &self,
+        own: &OwnInstance,
+        registration: &RegisteredInstance,
+        of_checks: InstanceHealth,
+    ) -> InstanceHealth {
+        let is_stand_in = self.is_stand_in(own);
+        let inherited = &registration.inherited_maintenance;
+        let definition = EntryDefinition {
+            status: own.stated().status.clone(),
+            warning_weight: registration.warning_weight,
+            checks: checks_of_clients(&registration.checks),
+            holder_zone: self.zone.clone().filter(|_| !is_stand_in && own.stated().zone.is_none()),
+            holder_maintenance: inherited.clone().or_else(|| self.maintenance_to_pass_on(own)),
+            needs_second_opinion: is_stand_in && self.needs_second_opinion(own.stated(), registration),
+        };
+        InstanceHealth {
+            definition: definition.to_json(own.stated()),
+            is_stand_in,
+            inherited_maintenance: inherited.as_ref().map(|inherited| inherited.maintenance.clone()),
+            ..of_checks
+        }
+    }
+
+    /// Follows the statements and the other replicas of an entry, and the time.
+    pub(super) fn reconcile_entry_health(&mut self, key: &Key) {
+        let Some((own, registration)) = self.registered(key).filter(|(own, _)| is_entry(own)) else { return };
+        if let Some(inherited) = &registration.inherited_maintenance {
+            let left_ms = inherited.maintenance.until_ms.map(|until_ms| until_ms.saturating_sub(self.unix_ms()));
+            if left_ms == Some(0) || self.maintenance_ended_us(own.stated()) > inherited.after_us {
+                self.table.set_inherited_maintenance(key, None);
+                self.note_changed(Some(key));
+            } else if let Some(left_ms) = left_ms {
+                self.ledger.reconcile_at(key, self.now() + Duration::from_millis(left_ms));
+            }
+        }
+        self.update_health(Some(key));
+    }
+
+    /// Call this when the zone or the maintenance of the member has changed.
+    pub(super) fn update_entry_definitions(&mut self) {
+        let entries = self.ids().filter(|id| self.own.get(id).is_some_and(is_entry));
+        for id in entries.cloned().collect::<Vec<_>>() {
+            self.update_health(Some(&id));
+        }
+    }
+
+    /// Reads the entry that a registration replaces, so that it has the same result at every agent.
+    pub(super) fn replaced_entry(&self, new: &Instance) -> Option<ReplacedEntry> {
+        let current = self.ledger.current(&SharedId::of(new)?).filter(|replica| replica.lease.is_none())?;
+        let before = current.instance.unpack();
+        let definition = EntryDefinition::of(current).filter(|_| before.service == new.service)?;
+        // The ledger learns of a replica here only when that is published.
+        let is_here = self.registered(&new.id).is_some_and(|(own, _)| Rank::of(own.stated()) >= current.rank);
+        let has_stopped = |holder| holder != self.own.me() && !(current.holder == holder && current.is_served());
+        let stays = |of: &HolderMaintenance| has_stopped(of.holder) && before.address.host == new.address.host;
+        Some(ReplacedEntry {
+            checks_elsewhere: (!is_here).then_some(definition.checks),
+            inherited_maintenance: definition.holder_maintenance.filter(|maintenance| stays(maintenance)),
+        })
+    }
+
+    /// A machine is often shut down during its maintenance, and its own entries must get no calls then.
+    fn maintenance_to_pass_on(&self, own: &OwnInstance) -> Option<Box<HolderMaintenance>> {
+        let maintenance = self.own.member_maintenance()?.clone();
+        let entry = own.stated();
+        let is_on_this_machine = entry.address.host.is_wildcard() || entry.address.host == Host::Ip(self.own.address());
+        let after_us = self.maintenance_ended_us(entry).max(Rank::of(entry).time_us);
+        (is_on_this_machine && !self.is_stand_in(own))
+            .then(|| Box::new(HolderMaintenance { holder: self.own.me(), maintenance, after_us }))
+    }
+
+    /// A check that the stand-in runs itself may fail only from there. The second stand-in is junior to the first, and
+    /// asks for no third.
+    fn needs_second_opinion(&self, entry: &Instance, registration: &RegisteredInstance) -> bool {
+        let mut run_here = registration.checks.values().filter(|state| state.check.kind.runs_at_interval());
+        run_here.any(|state| state.level() == Level::Critical)
+            && SharedId::of(entry).is_some_and(|id| !self.ledger.has_served_senior(&id, entry))
+    }
+
+    fn maintenance_ended_us(&self, entry: &Instance) -> u64 {
+        SharedId::of(entry).map_or(0, |id| self.ledger.maintenance_ended_us(&id))
+    }
+}
