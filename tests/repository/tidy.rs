@@ -103,6 +103,9 @@ const COMPAT_CALLERS: &[&str] = &[
     "src/services/shared.rs",
     "crates/writes/src/lib.rs",
     "crates/writes/src/ledger/mod.rs",
+    // What an earlier release has saved of them.
+    "crates/writes/src/ledger/entries.rs",
+    "crates/writes/src/ledger/saving.rs",
     // Old recordings, results, and names of scenarios and experiments.
     "crates/core/src/recording.rs",
     "sim/src/experiment/mod.rs",

@@ -122,7 +122,8 @@ impl Replica {
 
     /// Whether its client has not come to another agent within its lease, after the replica vanished.
     pub(super) fn is_abandoned(&self, now: Time) -> bool {
-        matches!((self.presence, self.lease), (ReplicaPresence::Departed { at, .. }, Some(lease)) if now > at + lease.ttl)
+        let ReplicaPresence::Departed { at, .. } = self.presence else { return false };
+        self.lease.is_some_and(|lease| now > at + lease.ttl)
     }
 
     /// Whether it has vanished so long ago that neither its client nor its holder can bring it back.
