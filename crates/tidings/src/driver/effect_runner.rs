@@ -384,9 +384,6 @@ impl EffectRunner {
             self.receipts = HeldReceipts::default();
         }
         self.probe_hosts();
-        for receipt in self.node.outgoing_receipts().iter().rev() {
-            self.receipts.hold(self.shared.clock.now(), *receipt, outbox.datagrams.remove(receipt.index));
-        }
         self.send_datagrams(&mut outbox.datagrams);
         for request in outbox.requests.drain(..) {
             self.ask(request);
@@ -407,10 +404,12 @@ impl EffectRunner {
         }
     }
 
+    /// Seals and sends the datagrams of the last input. A receipt is held only once it is sealed, because counters must
+    /// be sealed in their order.
     fn send_datagrams(&mut self, datagrams: &mut [Datagram]) {
         // One salt serves all these datagrams: their counters differ, and their content is already fixed.
         let salt = std::cell::LazyCell::new(salt);
-        for datagram in datagrams {
+        for (index, datagram) in datagrams.iter_mut().enumerate() {
             let now = self.shared.clock.now();
             if !self.rationing.allows(now, datagram.to, || self.socket.is_send_buffer_half_full()) {
                 self.stats.sends_rationed += 1;
@@ -420,11 +419,18 @@ impl EffectRunner {
                 tracing::error!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent: sealing failed");
                 continue;
             }
-            self.sent.note(now, datagram.to, datagram.nonce, &datagram.bytes);
-            if let Err(error) = self.socket.send(datagram.to, &datagram.bytes) {
-                self.stats.sends_failed += 1;
-                tracing::trace!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent");
+            match self.node.outgoing_receipts().iter().find(|receipt| receipt.index == index) {
+                Some(receipt) => self.receipts.hold(now, *receipt, datagram.clone()),
+                None => self.send_sealed(now, datagram),
             }
+        }
+    }
+
+    fn send_sealed(&mut self, now: Time, datagram: &Datagram) {
+        self.sent.note(now, datagram.to, datagram.nonce, &datagram.bytes);
+        if let Err(error) = self.socket.send(datagram.to, &datagram.bytes) {
+            self.stats.sends_failed += 1;
+            tracing::trace!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent");
         }
     }
 
@@ -437,8 +443,10 @@ impl EffectRunner {
             ids.retain(|id| instance(id).is_none_or(|instance| !instance.status.is_serving()));
             Some(ids)
         };
-        let mut due = self.receipts.take_due(self.shared.clock.now(), called);
-        self.send_datagrams(&mut due);
+        let now = self.shared.clock.now();
+        for datagram in self.receipts.take_due(now, called) {
+            self.send_sealed(now, &datagram);
+        }
     }
 
     /// When [`send_due_receipts`](Self::send_due_receipts) must be called.
