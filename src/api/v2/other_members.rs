@@ -17,7 +17,8 @@ use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::ledger::{Replica, ReplicaPresence};
 use tidings_core::membership::{Member, NodeId};
-use tidings_core::records::{Instance, Key};
+use tidings_core::own::FieldChange;
+use tidings_core::records::{Instance, InstanceStatus, Key};
 
 /// As the value of `member`: whichever member has the instance, this agent first.
 const ANY_MEMBER: &str = "*";
@@ -55,6 +56,10 @@ pub(super) async fn change_instance(
     let done = match (copy.is_some_and(Replica::has_departed), changed.is_withdrawn) {
         (true, true) => format!("instance {:?} of a stopped agent is withdrawn", id.as_str()),
         (true, false) => format!("instance {:?} of a stopped agent has this change when it returns", id.as_str()),
+        (false, false) if stays_in_maintenance(&change, &changed.record) => format!(
+            "instance {:?} is still in maintenance; if all of {name} is, run tidings maint off at that agent",
+            id.as_str()
+        ),
         (false, _) => format!("instance {:?} of {name} {}", id.as_str(), outcome(&changed)),
     };
     Ok(ok(&ChangedInstanceJson {
@@ -63,6 +68,10 @@ pub(super) async fn change_instance(
         member_id: owner.to_string(),
         record: record(&Arc::new(changed.record)),
     }))
+}
+
+fn stays_in_maintenance(change: &InstanceChange, record: &Instance) -> bool {
+    *change == FieldChange::Maintenance(None).into() && matches!(record.status, InstanceStatus::Maintenance(_))
 }
 
 /// An owner skips the parts of an edit that its release does not know.

@@ -12,6 +12,7 @@ use crate::catalog::outages::{ScopedServiceName, ServiceOutages, is_draining};
 use crate::services::{PROGRAM_ENDED_TAG, PROGRAM_KILLED_TAG};
 use tidings::registry::DRAIN_TIMED_OUT_TAG;
 use tidings_core::effect::{Event, GoneReason, Report};
+use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceSet, InstanceStatus, Key, PackedInstance};
 use tidings_core::sources::Origin;
@@ -306,7 +307,10 @@ impl PastEventWriter {
             }
             _ if is_drained => ("instance_drained", "was withdrawn after a drain"),
             Some(_) => ("instance_removed", "is no longer listed"),
-            None if was_in_hand_over || self.members[&owner].is_stand_in => ("instance_removed", "is no longer listed"),
+            None if was_in_hand_over || is_at_stand_in(&instance.unpack(), owner) => {
+                ("instance_removed", "is no longer listed with that agent")
+            }
+            None if self.members[&owner].is_stand_in => ("instance_removed", "is no longer listed"),
             None if is_by_owner => ("instance_not_drained", "was withdrawn without a drain"),
             None => ("instance_not_drained", "is gone without a drain: its member was restarted or replaced"),
         };
