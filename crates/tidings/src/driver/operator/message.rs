@@ -239,7 +239,7 @@ mod tests {
         r#"{"change":{"id":"a","change":{"edit":{"status":{"state":"critical"},"meta":[["k","v"]]}}}}"#,
         r#""stats""#,
         r#""settings""#,
-        r#"{"change":{"id":"a","change":{"withdraw_replica":{"closes_session":true,"registered_at":7}}}}"#,
+        r#"{"change":{"id":"a","change":{"withdraw_copy":{"closes_session":true,"registered_at":7}}}}"#,
         r#"{"change":{"id":"a","change":{"edit":{"meta":[],"weight":3,"zone":"z","version":"v"}}}}"#,
     ];
     const ANSWERS: [&str; 4] = [
