@@ -8,6 +8,7 @@ use tidings_core::ledger::metadata::{ETCD_LEASE, EUREKA, GUARDED, HOLDER_ONLY, O
 pub(crate) use tidings_core::ledger::metadata::{NACOS, ZOOKEEPER};
 use tidings_core::own::OperatorChanges;
 use tidings_core::records::{Instance, limits};
+use tidings_writes::rule_keys::HOLDER_ZONE;
 pub(crate) use tidings_writes::rule_keys::{CONSUL_ORIGINAL, ZOOKEEPER_PATH};
 
 /// The key with the data of a ZooKeeper node.
@@ -23,13 +24,14 @@ pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 pub(crate) const WEIGHT: &str = "weight";
 
 /// The keys of private metadata. Members of 0.1.1 write and read the first three.
-const PRIVATE_KEYS: [&str; 15] = [
+const PRIVATE_KEYS: [&str; 16] = [
     "tidings-etcd-value",
     ETCD_LEASE,
     EUREKA,
     OPERATOR_CHANGES,
     RANK,
     HOLDER_ONLY,
+    HOLDER_ZONE,
     GUARDED,
     CONSUL_ORIGINAL,
     ZOOKEEPER,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::external_node::ExternalNode;
+use crate::rule_keys::HOLDER_ZONE;
 use crate::saved::{HolderMaintenance, SavedCheck, SavedInstance};
 use tidings_core::ledger::metadata::OPERATOR_CHANGES;
 use tidings_core::ledger::{IdSpace, Replica};
@@ -21,9 +22,6 @@ pub(crate) struct EntryDefinition {
     pub(crate) warning_weight: Option<u32>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) checks: Vec<SavedCheck>,
-    /// The zone of the holder, if the entry has none of its own.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) holder_zone: Option<Arc<str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) holder_maintenance: Option<Box<HolderMaintenance>>,
     /// Every member reads this field; see [`Replica::needs_second_opinion`].
@@ -59,7 +57,7 @@ impl EntryDefinition {
         for mark in [OPERATOR_CHANGES, Instance::FLAPPING, Instance::STALLED] {
             instance.meta.remove(mark);
         }
-        instance.zone = instance.zone.or(self.holder_zone);
+        instance.zone = instance.zone.or(instance.meta.remove(HOLDER_ZONE));
         SavedInstance {
             id: replica.id.clone(),
             external: ExternalNode::of(replica),

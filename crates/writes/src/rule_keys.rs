@@ -12,8 +12,11 @@ pub const ZOOKEEPER_PATH: &str = "tidings-zookeeper-path";
 /// The key with the parts of a registration through Consul's API that a record cannot hold, as JSON.
 pub const CONSUL_ORIGINAL: &str = "tidings-consul";
 
+/// The key with the zone of the holder of an entry that has none of its own.
+pub const HOLDER_ZONE: &str = "tidings-holder-zone";
+
 /// No client may set these keys.
-pub const RULE_KEYS: [&str; 10] = [
+pub const RULE_KEYS: [&str; 11] = [
     ETCD_LEASE,
     EUREKA,
     ZOOKEEPER,
@@ -23,6 +26,7 @@ pub const RULE_KEYS: [&str; 10] = [
     OPERATOR_CHANGES,
     GUARDED,
     HOLDER_ONLY,
+    HOLDER_ZONE,
     Instance::LEASE_EXPIRED,
 ];
 

@@ -8,6 +8,7 @@ use super::standing_in::is_entry;
 use crate::checks::Level;
 use crate::entry_definition::EntryDefinition;
 use crate::registered_instance::RegisteredInstance;
+use crate::rule_keys::HOLDER_ZONE;
 use crate::saved::{HolderMaintenance, SavedCheck};
 use tidings_core::ledger::{Rank, SharedId};
 use tidings_core::own::{InstanceHealth, OwnInstance};
@@ -27,15 +28,17 @@ impl AgentWrites {
         &self,
         own: &OwnInstance,
         registration: &RegisteredInstance,
-        of_checks: InstanceHealth,
+        mut of_checks: InstanceHealth,
     ) -> InstanceHealth {
         let is_stand_in = self.is_stand_in(own);
+        if !is_stand_in && own.stated().zone.is_none() {
+            of_checks.marks.extend(self.zone.clone().map(|zone| (HOLDER_ZONE, zone)));
+        }
         let inherited = &registration.inherited_maintenance;
         let definition = EntryDefinition {
             status: own.stated().status.clone(),
             warning_weight: registration.warning_weight,
             checks: checks_of_clients(&registration.checks),
-            holder_zone: self.zone.clone().filter(|_| !is_stand_in && own.stated().zone.is_none()),
             holder_maintenance: inherited.clone().or_else(|| self.maintenance_to_pass_on(own)),
             needs_second_opinion: is_stand_in && self.needs_second_opinion(own.stated(), registration),
         };

@@ -15,7 +15,7 @@ use crate::lease::{ADDED_KEYS, Lease, check_room, lease_check_id};
 use crate::ledger::{WriteRefusal, with_override};
 use crate::registered_instance::{CheckStates, RegisteredInstance};
 use crate::rights::WriteRights;
-use crate::rule_keys::check_no_rule_keys;
+use crate::rule_keys::{HOLDER_ZONE, check_no_rule_keys};
 use crate::saved::SavedInstance;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::InputError;
@@ -393,7 +393,7 @@ impl AgentWrites {
 
 /// Replaces the metadata that another holder has added by that of this agent.
 fn mark_as_own(replica: &mut Instance, rights: &WriteRights) {
-    for key in [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, GUARDED, HOLDER_ONLY] {
+    for key in [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, GUARDED, HOLDER_ONLY, HOLDER_ZONE] {
         replica.meta.remove(key);
     }
     let marks = [rights.has_token.then_some(GUARDED), rights.is_holder_only.then_some(HOLDER_ONLY)];
