@@ -266,3 +266,19 @@ impl HistoryRun {
         text
     }
 }
+
+/// These seeds cross the limit on tombstones just when a partition ends.
+#[cfg(test)]
+mod tests {
+    use super::run_history;
+
+    #[test]
+    fn an_evicted_tombstone_takes_along_only_the_changes_that_it_has_ended() {
+        assert_eq!(run_history(5_673).violation, None);
+    }
+
+    #[test]
+    fn the_end_of_a_change_reaches_a_holder_that_has_evicted_its_tombstone() {
+        assert_eq!(run_history(6_514).violation, None);
+    }
+}

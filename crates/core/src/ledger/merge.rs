@@ -46,6 +46,12 @@ impl<'a> IdHistory<'a> {
         stated.max()
     }
 
+    /// Whether this very tombstone ends an operator's change. Another one may be news that is not complete yet.
+    pub(super) fn ends_change(&self, tombstone: &RankedStatement, change: &RankedStatement) -> bool {
+        let is_set = change.claim.is_change() && !change.claim.is_end_of_change();
+        is_set && change.rank <= tombstone.rank && self.removes(tombstone)
+    }
+
     /// Whether no later statement places the id in another session than this one does.
     pub(super) fn is_last_session(&self, stated: &RankedStatement) -> bool {
         let mut later = self.statements.iter().filter(|one| one.rank > stated.rank);

@@ -56,7 +56,7 @@ impl dyn LedgerRole + '_ {
             let ledger = &*self.ledger();
             let is_ended = |one: &&RankedStatement| match one.claim {
                 Claim::HolderAway => ledger.history(id).ends_rank(one.rank),
-                _ => is_ended_by(one, &statement) && ledger.is_ended_change(one),
+                _ => ledger.history(id).ends_change(&statement, one),
             };
             let ended: Vec<_> = ledger.store.about(id.clone()).filter(is_ended).map(RankedStatement::slot).collect();
             for change in &ended {
@@ -114,7 +114,7 @@ impl dyn LedgerRole + '_ {
         let all = ledger.store.after(None).map(|kept| &kept.statement);
         let mut by_age: Vec<_> = all.filter(|one| StatementClass::of(one) == class).collect();
         by_age.sort_unstable_by_key(|one| one.rank.time_us);
-        let unused = by_age.into_iter().filter(|one| !ledger.applies_to_a_replica(one));
+        let unused = by_age.into_iter().filter(|one| !ledger.is_needed_beyond_limit(one));
         let count = ledger.store.units(class) - limit + limit / 16;
         for (slot, time_us) in unused.take(count).map(|one| (one.slot(), one.rank.time_us)).collect::<Vec<_>>() {
             let evicted_up_to_us = &mut self.ledger().gc.evicted_up_to_us[class.index()];
@@ -127,11 +127,6 @@ impl dyn LedgerRole + '_ {
         let ledger = self.ledger();
         ledger.gc.evict_above[class.index()] = ledger.store.units(class) + limit / 16;
     }
-}
-
-/// Whether a tombstone can be the one that has ended a change. Another tombstone may be news that is not complete yet.
-fn is_ended_by(change: &RankedStatement, tombstone: &RankedStatement) -> bool {
-    !change.claim.is_end_of_change() && change.rank <= tombstone.rank && tombstone.claim != Claim::Superseded
 }
 
 impl Ledger {
@@ -179,6 +174,13 @@ impl Ledger {
             // Agents that do not hear each other may each fill the limit.
             StatementClass::Changes => self.store.units(StatementClass::Changes) < 2 * CHANGES_MAX,
             class if statement.rank.time_us > self.gc.evicted_up_to_us[class.index()] => true,
+            _ => self.is_needed_beyond_limit(statement),
+        }
+    }
+
+    /// The holder of a registered id may still apply a change whose tombstone it has dropped, so it must get the end.
+    fn is_needed_beyond_limit(&self, statement: &RankedStatement) -> bool {
+        match StatementClass::of(statement) {
             StatementClass::EndsOfChanges => self.current(&statement.subject).is_some(),
             _ => self.applies_to_a_replica(statement),
         }
