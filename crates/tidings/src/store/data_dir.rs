@@ -10,6 +10,7 @@ use fs4::TryLockError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::saved_cluster;
 use super::state_file::{StateFile, private, reads_whole, restrict};
 use crate::NODE_LOG;
 use crate::host::descriptors::NotForChildren;
@@ -63,6 +64,8 @@ pub struct DataDir {
     id: NodeId,
     epoch: Epoch,
     lost: u64,
+    /// The name of the cluster, until it is saved.
+    unsaved_cluster: Option<String>,
 }
 
 impl DataDir {
@@ -74,10 +77,24 @@ impl DataDir {
     /// # Errors
     /// See [`DataDirError`].
     pub fn open(path: &Path, fresh: NodeId, now: u64) -> Result<(Self, SavedStart), DataDirError> {
+        Self::open_in(None, path, fresh, now)
+    }
+
+    /// Like [`open`](Self::open), but refuses the directory of another cluster before anything in it changes.
+    pub(crate) fn open_in(
+        cluster: Option<&str>,
+        path: &Path,
+        fresh: NodeId,
+        now: u64,
+    ) -> Result<(Self, SavedStart), DataDirError> {
         make_private(path).map_err(io_error("make the directory", path))?;
         let lock = lock(path)?;
+        let unsaved_cluster = match cluster {
+            Some(name) if !saved_cluster::check(path, name)? => Some(name.to_owned()),
+            _ => None,
+        };
         crate::compat::state_files::convert(path, now)?;
-        let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0 };
+        let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster };
         let (mut before, mut address, mut peers) = (None, None, Vec::new());
         for entry in dir.recover(MEMBER, now)? {
             match entry {
@@ -112,6 +129,10 @@ impl DataDir {
     ) -> Result<(), DataDirError> {
         let before = if id == self.id { self.epoch } else { 0 };
         (self.id, self.epoch) = (id, before.max(epoch).min(EPOCH_MAX));
+        if let Some(name) = self.unsaved_cluster.as_ref().filter(|_| self.is_locked()) {
+            saved_cluster::save(&self.path, name)?;
+            self.unsaved_cluster = None;
+        }
         let peers = peers.iter().take(PEERS_MAX).map(|&(id, address)| MemberFileEntry::Peer { id, address });
         let member = MemberFileEntry::Member { id: self.id, epoch: self.epoch, address };
         self.write(MEMBER, &std::iter::once(member).chain(peers).collect::<Vec<_>>())

@@ -5,6 +5,8 @@ pub mod data_dir;
 pub(crate) mod disk_watch;
 pub mod journal;
 pub mod recorder;
+#[doc(hidden)]
+pub mod saved_cluster;
 pub mod saved_keyring;
 mod saved_owners;
 mod saved_rules;

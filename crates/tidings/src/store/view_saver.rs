@@ -69,8 +69,8 @@ impl ViewSaver {
         self.saved.left_out.values().sum()
     }
 
-    /// Saves the changes. Nothing is saved while the member is joining, or if it knows no services of others, because
-    /// an empty view would replace a useful one. `now` is the time in unix seconds.
+    /// Saves the changes. Nothing is saved while the member is joining. An empty view replaces an earlier one only if
+    /// the member has the records of other members. `now` is the time in unix seconds.
     ///
     /// # Errors
     /// [`DataDirError::Io`]; the file still has an earlier view, and the next save replaces it.
@@ -85,7 +85,8 @@ impl ViewSaver {
         }
         let file = self.file.take().filter(|sizes| size_of_file(dir.path()) == Some(sizes.now));
         let changes = self.saved.update(std::mem::take(&mut self.changed), &self.reader, self.me);
-        if self.saved.len == 0 {
+        let knows_others = self.reader.members().len() > 1 && !self.reader.lacks_records();
+        if self.saved.len == 0 && !(knows_others && size_of_file(dir.path()).is_some()) {
             return Ok(());
         }
         self.save_owners(dir, certificate_of)?;

@@ -240,3 +240,12 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_view_that_has_lost_its_last_instance_is_saved() {
+    let mut saving = Saving::ready();
+    saving.save([member(2), member(3), up(2, instance("web", "a"))], NOW);
+    assert_eq!(saving.read().len(), 1);
+    saving.save([up(2, instance("web", "a").with_status(tidings_core::records::InstanceStatus::Draining))], NOW);
+    assert!(SavedView::read(saving.folder.path(), NOW).unwrap().is_none());
+}

@@ -1,0 +1,41 @@
+//! Ties a data directory to the name of its cluster.
+//!
+//! The name has a file of its own, in plain text. So it outlasts a rollback and a new member id, and an operator can
+//! change it.
+
+use std::io;
+use std::path::Path;
+
+use super::data_dir::{DataDirError, io_error};
+use super::state_file::replace;
+use tidings_core::text_file::read_text_file;
+
+const FILE: &str = "cluster";
+const FILE_BYTES_MAX: u64 = 4_096;
+
+/// Checks that a member of `cluster` may use a directory, and changes nothing. Returns whether it has a name.
+///
+/// # Errors
+/// It belongs to another cluster, or its name cannot be read.
+#[doc(hidden)]
+pub fn check(dir: &Path, cluster: &str) -> Result<bool, DataDirError> {
+    let path = dir.join(FILE);
+    if !path.exists() {
+        return Ok(false);
+    }
+    let text = read_text_file(&path, FILE_BYTES_MAX).map_err(io::Error::other).map_err(io_error("read", &path))?;
+    let saved = text.trim();
+    if saved.is_empty() || saved == cluster.trim() {
+        return Ok(!saved.is_empty());
+    }
+    let why = format!(
+        "it belongs to the cluster {saved:?}, but this member is in {cluster:?}. Nothing was changed. Correct \
+         --cluster, or give --data-dir an empty directory. Only if you are renaming that cluster, delete {path:?}"
+    );
+    Err(io_error("use the data directory", dir)(io::Error::other(why)))
+}
+
+/// Gives a directory its name. The caller must have locked it.
+pub(crate) fn save(dir: &Path, cluster: &str) -> Result<(), DataDirError> {
+    replace(dir, FILE, format!("{cluster}\n").as_bytes())
+}
