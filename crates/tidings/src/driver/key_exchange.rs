@@ -24,6 +24,11 @@ use tidings_core::time::Time;
 /// arrive.
 const OLD_CONNECTIONS_END_AFTER: Duration = Duration::from_secs(1);
 
+/// Follows the keyring in the request with which a member sends its own change. Only the sender of a keyring is proved,
+/// so no member names another one as the author.
+const AUTHOR_MARK: u8 = 1;
+const WIRE_WITH_AUTHOR_MARK: u8 = 4;
+
 /// Changes the keyring, and exchanges it with other members over streams.
 pub(super) struct KeyExchange {
     rotation: Rotation,
@@ -77,7 +82,17 @@ impl KeyExchange {
         }
         // This is checked first, because a requester that may not get this member's keyring may not change it either.
         self.rotation.encoded_ring()?;
-        self.consider(&read_ring(request).ok()?, from, seal);
+        match read_ring(request) {
+            Ok(ring) => self.consider(&ring, from, seal),
+            Err(_) => {
+                let ring = read_ring(request.strip_suffix(&[AUTHOR_MARK])?).ok()?;
+                // Another member may have passed the change on before its author's request arrived.
+                self.take_if_newer(&ring, seal);
+                if self.rotation.ring().is_some_and(|ours| ours.revision() == ring.revision()) {
+                    self.note_author(from);
+                }
+            }
+        }
         self.rotation.encoded_ring()
     }
 
@@ -87,16 +102,32 @@ impl KeyExchange {
         }
     }
 
-    /// Takes over the keyring of another member if it is newer. Refuses a keyring whose revision is so high that it
-    /// must be forged.
+    fn note_author(&self, author: Option<&Certified>) {
+        if let Some(author) = author {
+            let sentence = format!("the cluster keys were changed by {}", author.identity);
+            self.shared.stories.audit_log.note_cluster_change(&sentence);
+        }
+    }
+
+    /// Takes over a keyring that another member passes on, if it is newer.
     pub(super) fn consider(&mut self, theirs: &Keyring, from: Option<&Certified>, seal: &mut Seal) {
+        if self.take_if_newer(theirs, seal)
+            && let Some(from) = from
+        {
+            let sentence =
+                format!("{0} has passed on new cluster keys; the history at {0} names their source", from.identity);
+            self.shared.stories.audit_log.note_cluster_change(&sentence);
+        }
+    }
+
+    /// Returns whether the keyring was taken. Refuses a keyring whose revision is so high that it
+    /// must be forged.
+    fn take_if_newer(&mut self, theirs: &Keyring, seal: &mut Seal) -> bool {
         if self.rotation.ring().is_some_and(|ours| theirs.is_too_far_ahead_of(ours)) {
             self.refused += 1;
-            return;
+            return false;
         }
-        if let Some((ring, tls)) = self.rotation.newer(theirs) {
-            self.install(ring, &tls, from, seal);
-        }
+        self.rotation.newer(theirs).is_some_and(|(ring, tls)| self.install(ring, &tls, seal))
     }
 
     /// Makes a change to this member's keyring, if one is given. Then sends the keyring to every present member and
@@ -107,9 +138,10 @@ impl KeyExchange {
         seal: &mut Seal,
         done: oneshot::Sender<Result<KeysStatus, KeysError>>,
     ) {
+        let revision = self.ring().map(Keyring::revision);
         let changed = change.map_or(Ok(()), |change| self.change(&change, seal));
         match changed.and_then(|()| self.rotation.list()) {
-            Ok(ours) => self.ask_members(ours, done),
+            Ok(ours) => self.ask_members(ours, self.ring().map(Keyring::revision) != revision, done),
             Err(error) => {
                 // Sending fails only if the caller no longer waits.
                 let _ = done.send(Err(error));
@@ -119,41 +151,36 @@ impl KeyExchange {
 
     fn change(&mut self, change: &KeyChange, seal: &mut Seal) -> Result<(), KeysError> {
         let (ring, tls) = self.rotation.plan(change)?;
-        if !matches!(change, KeyChange::DryRun(_)) {
+        if !matches!(change, KeyChange::DryRun(_)) && self.install(ring, &tls, seal) {
             let own = self.shared.identity.as_ref().map(|identity| identity.state().own.clone());
-            self.install(ring, &tls, own.as_ref(), seal);
+            self.note_author(own.as_ref());
         }
         Ok(())
     }
 
-    fn install(&mut self, ring: Keyring, tls: &ClusterTls, by: Option<&Certified>, seal: &mut Seal) {
+    fn install(&mut self, ring: Keyring, tls: &ClusterTls, seal: &mut Seal) -> bool {
         if let Err(error) = self.streams.renew(tls, Some(OLD_CONNECTIONS_END_AFTER)) {
             tracing::error!(target: NODE_LOG, %error, "streams cannot use the new keys; the old ones stay in use");
-            return;
+            return false;
         }
         seal.set_keys(&ring);
         let keys: Vec<String> = ring.list().iter().map(ToString::to_string).collect();
         tracing::info!(target: NODE_LOG, revision = ring.revision(), in_use = ring.in_use().id(), ?keys,
             "the cluster keys have changed");
-        if let Some(by) = by {
-            self.shared
-                .stories
-                .audit_log
-                .note_cluster_change(&format!("the cluster keys were changed by {}", by.identity));
-        }
         self.shared.keyring.send_replace(Some(ring.clone()));
         self.changed = Some(ring.clone());
         self.rotation.take(ring, self.shared.clock.now());
+        true
     }
 
     /// Sends this member's keyring to every present member and collects theirs.
-    fn ask_members(&self, ours: Vec<KeyInfo>, done: oneshot::Sender<Result<KeysStatus, KeysError>>) {
+    fn ask_members(&self, ours: Vec<KeyInfo>, is_author: bool, done: oneshot::Sender<Result<KeysStatus, KeysError>>) {
         let me = self.shared.peer().id;
         let members = self.shared.reader.members();
         let others = members.iter().filter(|member| member.state.is_present() && member.peer.id != me);
         let asks: Vec<_> = others
             .map(|member| {
-                let ask = self.exchange(member.peer.addr);
+                let ask = self.exchange(member.peer.addr, is_author && member.wire.1 >= WIRE_WITH_AUTHOR_MARK);
                 (member.peer.id, Arc::clone(&member.name), member.peer.addr, ask)
             })
             .collect();
@@ -183,14 +210,19 @@ impl KeyExchange {
         if !self.rotation.should_exchange(to, now) {
             return;
         }
-        tokio::spawn(self.shared.panics.clone().contained("exchanges keys", self.exchange(to)));
+        tokio::spawn(self.shared.panics.clone().contained("exchanges keys", self.exchange(to, false)));
     }
 
     /// Sends this member's keyring to `to`, and passes the answer to the driver. Returns the keys of that member.
-    fn exchange(&self, to: SocketAddr) -> impl Future<Output = Result<Vec<KeyInfo>, StreamFailure>> + use<> {
+    fn exchange(
+        &self,
+        to: SocketAddr,
+        is_author: bool,
+    ) -> impl Future<Output = Result<Vec<KeyInfo>, StreamFailure>> + use<> {
         let (shared, answers) = (Arc::clone(&self.shared), self.answers.clone());
         let is_entitled = move |peer: &Certified| may_have_keys(&shared, peer);
-        let ask = self.rotation.encoded_ring().map(|ring| self.streams.ask_if(to, ring, is_entitled));
+        let marked = |ring: Bytes| if is_author { [&ring[..], &[AUTHOR_MARK]].concat().into() } else { ring };
+        let ask = self.rotation.encoded_ring().map(marked).map(|ring| self.streams.ask_if(to, ring, is_entitled));
         async move {
             let (answer, from) = ask.ok_or(StreamFailure::Refused)?.await?;
             let ring = read_ring(&answer).map_err(|_| StreamFailure::Refused)?;
