@@ -1,5 +1,6 @@
 """Tests nginx, Caddy, HAProxy and resolvers with the files that `tidings template` makes from contrib/templates."""
 
+import re
 import shlex
 import shutil
 import sys
@@ -196,6 +197,26 @@ def test_no_registration_makes_a_proxy_refuse_its_file(machine, proxy):
     assert refused.wait(60) == 1
     assert "fails its check" in refused.log()
     assert MADE.read_text() == good
+
+
+@pytest.mark.parametrize("source", [*TEMPLATE_OF, "manual", "help"])
+def test_each_template_is_valid_without_instances_and_with_weight_0(machine, source):
+    agent, _ = machine.start_cluster("", "")
+    if source in TEMPLATE_OF:
+        # HAProxy's template asks for the services that a frontend names.
+        text = (TEMPLATES / TEMPLATE_OF[source]).read_text()
+        Path("tried.j2").write_text(text.replace("always = []", "always = ['web']") if source == "haproxy" else text)
+    else:
+        manual = (ROOT / "docs/interfaces/template.md").read_text()
+        text = manual if source == "manual" else output_of(f"{machine.tidings} template --help")
+        Path("tried.j2").write_text(re.search(r"upstream web \{.*?endfor %}\s*}", text, re.DOTALL)[0])
+    check = CHECK.get(source, CHECK["nginx"])
+    for weight in (None, 0, 1):
+        if weight is not None:
+            agent.register("web", f"w{weight}", port=9000 + weight, weight=weight, tags=["v2"])
+        machine.run(machine.tidings, "template", "--once", "--check", f"{MADE}:{check}", f"tried.j2:{MADE}")
+    assert ":9001" in MADE.read_text()
+    assert ":9000" not in MADE.read_text().replace(":9000 weight 0", "")
 
 
 def getent(name):

@@ -59,8 +59,10 @@ Examples:
 
 A template is written as for Jinja:
   upstream web {
-  {% for i in instances('web', tag='v2') %}
+  {% for i in instances('web', tag='v2') if i.weight > 0 %}
       server {{ i.address }} weight={{ i.weight }};
+  {% else %}
+      server 127.0.0.1:1 down;
   {% endfor %}
   }
 
