@@ -151,6 +151,23 @@ groups:
         annotations:
           summary: "the certificate of {{ $labels.flag }} at {{ $labels.instance }} has less than 14 days left"
           description: "Replace its files. Then send SIGHUP for --http-cert, or restart the member for --tls-cert."
+      - alert: TidingsIdentityExpires
+        # In the last tenth of its life, because identities may last for an hour or for a year.
+        expr: >
+          tidings_identity_certificate_end_seconds - time()
+          < (tidings_identity_certificate_end_seconds - tidings_identity_certificate_begin_seconds) / 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the identity of {{ $labels.instance }} is about to expire, or has expired"
+          description: "Renew the files of its --identity. The member needs no restart."
+      - alert: TidingsReloadFailed
+        expr: tidings_agent_reload_failed > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not taken its new settings"
+          description: "Its log says why. Correct them and send SIGHUP, because a restart may fail."
       - alert: TidingsRulesRefused
         expr: tidings_identity_rules_refused > 0
         for: 1m
@@ -193,6 +210,13 @@ groups:
             no instance of {{ $labels.service_name }} passes
             {{- with $labels.service_namespace }}, namespace {{ . }}{{ end }}
             {{- with $labels.service_group }}, group {{ . }}{{ end }}
+      - alert: ServiceWithoutWeight
+        expr: max by (job, service_name, service_namespace, service_group) (tidings_service_without_weight) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "all healthy instances of {{ $labels.service_name }} have weight 0"
+          description: "Balancers and DNS send it no calls. Set a weight with tidings weight."
       - alert: ServiceMassDrop
         expr: max by (job) (tidings_view_services_preserved) > 0
         for: 30s

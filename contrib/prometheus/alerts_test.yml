@@ -230,3 +230,16 @@ tests:
             exp_annotations:
               summary: "the cluster has 14400 entries without a lease, and one agent can take at most 18000"
               description: "Run enough agents that those left after a failure can take all, or register with leases."
+  - interval: 1m
+    input_series:
+      - {series: 'tidings_identity_certificate_begin_seconds{job="tidings", instance="a"}', values: "0x60"}
+      - {series: 'tidings_identity_certificate_end_seconds{job="tidings", instance="a"}', values: "3600x60"}
+    alert_rule_test:
+      - {eval_time: 53m, alertname: TidingsIdentityExpires, exp_alerts: []}
+      - eval_time: 57m
+        alertname: TidingsIdentityExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings, instance: a}
+            exp_annotations:
+              summary: "the identity of a is about to expire, or has expired"
+              description: "Renew the files of its --identity. The member needs no restart."

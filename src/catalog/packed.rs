@@ -13,6 +13,12 @@ pub(crate) struct UnpackedCopy<'a> {
     pub(crate) packed: &'a PackedEntry,
     one: ServiceInstance,
     gets_calls: bool,
+    /// Whether its weight is 0, and another instance with a weight gets calls. A list without weights leaves it out.
+    #[cfg_attr(
+        not(any(feature = "etcd", feature = "eureka", feature = "zookeeper")),
+        allow(dead_code, reason = "only these have such lists")
+    )]
+    pub(crate) is_outweighed: bool,
 }
 
 impl UnpackedCopy<'_> {
@@ -63,20 +69,32 @@ pub(crate) fn unpack_differences(
 struct EntryInPart<'a> {
     one: &'a PackedEntry,
     verdict: CallVerdict,
+    is_outweighed: bool,
 }
 
 impl<'a> EntryInPart<'a> {
     fn unpack(&self) -> UnpackedCopy<'a> {
-        UnpackedCopy { packed: self.one, gets_calls: self.verdict.gets_calls(), one: self.one.unpack() }
+        UnpackedCopy {
+            packed: self.one,
+            gets_calls: self.verdict.gets_calls(),
+            is_outweighed: self.is_outweighed,
+            one: self.one.unpack(),
+        }
     }
 
     /// The record, and all else that decides how it is listed.
-    fn facts(&self) -> (usize, MemberState, bool, bool) {
+    fn facts(&self) -> (usize, MemberState, bool, bool, bool) {
         let is_last_resort = self.verdict == CallVerdict::LastResort;
-        (self.one.instance.identity(), self.one.member.state, self.one.is_present, is_last_resort)
+        (self.one.instance.identity(), self.one.member.state, self.one.is_present, is_last_resort, self.is_outweighed)
     }
 }
 
 fn in_parts(service: &Arc<Service>) -> impl Iterator<Item = EntryInPart<'_>> {
-    judged(service).map(|(one, verdict)| EntryInPart { one, verdict })
+    service.parts().iter().flat_map(|part| {
+        let has_weighted = judged(part).any(|(one, verdict)| verdict.gets_calls() && one.instance.has_weight());
+        judged(part).map(move |(one, verdict)| {
+            let is_outweighed = has_weighted && verdict.gets_calls() && !one.instance.has_weight();
+            EntryInPart { one, verdict, is_outweighed }
+        })
+    })
 }

@@ -4,7 +4,9 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-/// Commands of `consul` and `etcdctl`, and what to use instead.
+const SIMULATOR: &str = "the simulator is a program of its own; see tidings-sim --help";
+
+/// Commands of `consul`, `etcdctl` and the simulator, and what to use instead.
 const HINTS: &[(&str, &str)] = &[
     ("acl", "tidings node --http-tokens FILE protects an agent"),
     ("agent", "tidings node runs an agent; tidings dev runs one for your own machine"),
@@ -23,8 +25,13 @@ const HINTS: &[(&str, &str)] = &[
     ("monitor", "tidings events prints events; tidings node --log-level info logs more"),
     ("put", "tidings register SERVICE HOST:PORT registers an instance; there are no keys and values"),
     ("reload", "kill -HUP PID lets tidings node read its configuration again"),
+    ("sim", SIMULATOR),
+    ("simulate", SIMULATOR),
+    ("simulator", SIMULATOR),
     ("snapshot", "tidings node --data-dir DIR keeps the state of an agent; tidings debug writes it to a file"),
     ("status", "tidings doctor shows whether an agent is well"),
+    ("sweep", SIMULATOR),
+    ("tune", "tidings-sim tune finds the heartbeat interval for your goals"),
     ("validate", "tidings config check reads the configuration file"),
     ("version", "tidings --version prints the version"),
 ];

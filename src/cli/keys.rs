@@ -114,6 +114,9 @@ fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey>, C
             KeyFileError::Io(error) if error.kind() == ErrorKind::PermissionDenied => {
                 (Exit::Failed, "; run as a user that may read it, or name a copy with --key-file")
             }
+            KeyFileError::Io(error) if error.kind() == ErrorKind::NotFound => {
+                (Exit::Failed, "; copy the cluster's key there, or make one for a new cluster with tidings keygen")
+            }
             KeyFileError::Io(_) => (Exit::Failed, ""),
             _ => (Exit::Usage, ""),
         };

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use super::prefixes::{PrefixTable, ValueFormat};
-use super::stored_value::with_operator_weight;
+use super::stored_value::{carries_weight, with_operator_weight};
 use crate::catalog::metadata::IMPORTED_ETCD_VALUE;
 use tidings_core::records::Instance;
 use tidings_core::sources::SourceKind;
@@ -40,6 +40,15 @@ impl<'a> KeySource<'a> {
     #[cfg(feature = "etcd")]
     pub(crate) const fn is_generated(self) -> bool {
         !matches!(self, Self::Put(..))
+    }
+
+    /// Whether the readers of the key can heed a weight of 0.
+    pub(crate) fn carries_weight(self) -> bool {
+        match self {
+            Self::Put(instance, entry) => carries_weight(entry.value.as_bytes(), "/metadata", instance),
+            Self::Generated(..) => false,
+            Self::Imported(_) => true,
+        }
     }
 
     pub(crate) fn value_and_lease(self) -> (Cow<'a, str>, i64) {

@@ -35,6 +35,11 @@ pub(super) fn status(value: &str) -> InstanceStatus {
     JsonBody::of(&json).map_or(InstanceStatus::Passing, |fields| health(&fields))
 }
 
+/// Whether the readers of a client's value find the present weight in it.
+pub(crate) fn carries_weight(value: &[u8], pointer: &str, instance: &Instance) -> bool {
+    operator_weight(instance).is_none() || with_operator_weight(value, pointer, instance).is_some()
+}
+
 /// A value in JSON with an operator's weight, in the metadata that `pointer` names. `None` if no operator has set one,
 /// or the value has no such metadata: its readers then know no weights.
 pub(crate) fn with_operator_weight(value: &[u8], pointer: &str, instance: &Instance) -> Option<String> {

@@ -385,7 +385,20 @@ impl LocalServices {
 
     /// Counters since the start, and current numbers.
     pub fn stats(&self) -> LocalServiceStats {
-        self.shared.with(|writes| LocalServiceStats::of(&writes.counts(), writes.ledger().decisions()))
+        let has_reload_failed = self.shared.signals.has_reload_failed.load(Ordering::Relaxed);
+        self.shared
+            .with(|writes| LocalServiceStats::of(&writes.counts(), writes.ledger().decisions(), has_reload_failed))
+    }
+
+    /// Shows the outcome of a reload in the metrics and the history. The reason may quote a secret, and is only logged.
+    #[doc(hidden)]
+    pub fn note_reload(&self, has_failed: bool) {
+        let had_failed = self.shared.signals.has_reload_failed.swap(has_failed, Ordering::Relaxed);
+        if has_failed {
+            self.registry().seam().note_request("a reload of the settings has failed; the agent's log says why");
+        } else if had_failed {
+            self.registry().seam().note_request("the settings were reloaded");
+        }
     }
 
     /// A hash of what the ledger has decided about shared instances. It is equal at agents that agree.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
 
 use tokio::runtime::Handle;
@@ -49,6 +49,7 @@ pub(super) struct WriteSignals {
     pub(super) revision: watch::Sender<u64>,
     pub(super) changed_services: LocalChanges,
     pub(super) output_revision: AtomicU64,
+    pub(super) has_reload_failed: AtomicBool,
     pub(super) save_is_due: Notify,
     pub(super) strays: Notify,
 }

@@ -53,6 +53,8 @@ crate::counters::counters! {
         lasting_entries: "agent_lasting_entries" => Gauge,
         /// How far the clock that ranks writes is ahead of this agent's wall clock.
         rank_lead_seconds: "agent_rank_lead_seconds" => Gauge,
+        /// 1 while the last reload of the settings was refused, or has failed in part.
+        reload_failed: "agent_reload_failed" => Gauge,
         /// A hash of the registrations and operators' changes of shared instances that count. Equal if agents agree.
         decisions: "agent_decisions" => Gauge,
     }
@@ -62,7 +64,7 @@ crate::counters::counters! {
 const EXACT_BITS: u64 = (1 << 53) - 1;
 
 impl LocalServiceStats {
-    pub(super) const fn of(counts: &WriteCounts, decisions: u64) -> Self {
+    pub(super) const fn of(counts: &WriteCounts, decisions: u64, has_reload_failed: bool) -> Self {
         Self {
             instances: counts.instances,
             checks: counts.checks,
@@ -88,6 +90,7 @@ impl LocalServiceStats {
             operator_changes: counts.operator_changes,
             lasting_entries: counts.lasting_entries,
             rank_lead_seconds: counts.rank_lead_seconds,
+            reload_failed: has_reload_failed as u64,
             decisions: decisions & EXACT_BITS,
         }
     }

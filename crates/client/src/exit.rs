@@ -114,7 +114,8 @@ impl From<StartError> for CliFailure {
     fn from(error: StartError) -> Self {
         let exit = match &error {
             StartError::NotLoopback { what, addr } => {
-                let next = "use --key-file FILE (tidings keygen -o FILE makes one), or --insecure";
+                let next = "use --key-file FILE with a copy of the cluster's key (for a new cluster, tidings keygen \
+                    -o FILE makes one), or --insecure";
                 let text = format!("cannot {what} {addr} without a cluster key, because it is not a loopback address");
                 return Self::new(Exit::Refused, format!("{text}; {next}"));
             }

@@ -13,6 +13,7 @@ pub mod exit;
 pub mod log;
 pub mod output;
 pub mod spec;
+pub mod toml_spaces;
 pub mod v2;
 
 /// The port of `--http` and `--api` if the address has none.

@@ -327,6 +327,7 @@ impl EntryStore for Keyspace {
         let is_hidden = !has_its_key(&listed);
         let entries = KeySource::all_of(&listed.one.instance, &self.prefixes).map(|(key, source)| {
             let ((value, lease), is_generated) = (source.value_and_lease(), source.is_generated());
+            let is_hidden = is_hidden || (copy.is_outweighed && !source.carries_weight());
             let content = KeyContent { value: value.into_owned().into(), lease, is_generated };
             DerivedEntry { name: key.into_owned(), content, is_written: !is_generated, is_hidden }
         });

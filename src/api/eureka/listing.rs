@@ -10,7 +10,7 @@ use super::registration::{DETAILS, EurekaDetails};
 use super::shape::status_word;
 use crate::catalog::changes::{ChangeCursor, Changes};
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease};
-use crate::catalog::packed::unpack;
+use crate::catalog::packed::{UnpackedCopy, unpack};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;
@@ -42,13 +42,23 @@ pub(super) fn listed(services: &[Arc<Service>]) -> impl Iterator<Item = ServiceI
     services.iter().flat_map(|service| shown(service).into_values()).map(|shown| shown.one)
 }
 
+/// The instances that a request by id finds. Weight 0 keeps an instance out of the lists only.
+pub(super) fn found_by_id(services: &[Arc<Service>]) -> impl Iterator<Item = ServiceInstance> {
+    let copies = services.iter().flat_map(|service| shown_if(service, |_| true).into_values());
+    copies.map(|shown| shown.one)
+}
+
 struct EurekaCopy<'a> {
     one: ServiceInstance,
     packed: &'a PackedEntry,
 }
 
 fn shown(service: &Arc<Service>) -> BTreeMap<ListingKey, EurekaCopy<'_>> {
-    let copies = unpack(service, |_| true).into_iter().filter(|copy| is_shown(&copy.listed()));
+    shown_if(service, |copy| !copy.is_outweighed)
+}
+
+fn shown_if(service: &Arc<Service>, is_wanted: fn(&UnpackedCopy<'_>) -> bool) -> BTreeMap<ListingKey, EurekaCopy<'_>> {
+    let copies = unpack(service, |_| true).into_iter().filter(|copy| is_shown(&copy.listed()) && is_wanted(copy));
     let shown = copies.map(|copy| EurekaCopy { one: copy.listed().one.clone(), packed: copy.packed });
     shown.map(|shown| (key(&shown.one), shown)).collect_tree()
 }

@@ -18,7 +18,7 @@ use axum::response::Response;
 use axum::routing::{MethodRouter, get, put};
 use serde::Deserialize;
 
-use self::listing::{EurekaListing, has_vip, listed};
+use self::listing::{EurekaListing, found_by_id, has_vip, listed};
 use self::registration::DETAILS;
 pub use self::registration::parse_registration;
 use self::shape::{EurekaApplications, EurekaInstance};
@@ -275,7 +275,7 @@ fn instance_response(
     headers: &HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     http.require_current()?;
-    let one = listed(among).find(|one| shape::instances(http, [one]).iter().any(|info| info.details.id == id));
+    let one = found_by_id(among).find(|one| shape::instances(http, [one]).iter().any(|info| info.details.id == id));
     let found = shape::instances(http, &one).pop();
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("no instance {id:?} is known here")))?;
     Ok(EurekaResponse::Instance(found).to_response(EurekaFormat::of(headers)))

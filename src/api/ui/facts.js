@@ -45,7 +45,7 @@ export function facts() {
     const out = whyOut(instance, member);
     const isKept = instance.isKept && out !== null;
     const state = out === null ? instance.status : isKept ? 'kept' : STATE_WORDS.has(out) ? out : 'critical';
-    const getsCalls = out === null || instance.isLastResort;
+    const getsCalls = (out === null || instance.isLastResort) && instance.weight > 0;
     const row = { ...instance, member, out, isKept, getsCalls, state };
     instances.push(row);
     called += getsCalls ? 1 : 0;
@@ -169,8 +169,8 @@ export function age(member) {
 export const label = (instance) => `${instance.service} on ${instance.member.name}`;
 
 /** Whether an instance gets calls, in the words of `tidings explain`. */
-export function callWords({ getsCalls, isKept, weight }) {
-  if (getsCalls && weight === 0) return 'gets no calls from balancers and DNS, because its weight is 0';
+export function callWords({ getsCalls, isKept, isLastResort, out, weight }) {
+  if ((out === null || isLastResort) && weight === 0) return 'gets no calls, because its weight is 0';
   if (getsCalls) return isKept ? 'gets calls: it is kept, and no instance is healthy' : 'gets calls';
   return isKept ? 'gets no calls while another instance is healthy; it is kept in reserve' : 'gets no calls';
 }

@@ -260,7 +260,15 @@ impl PastEventWriter {
         }
         let stand_in = || instance.origin().map(|origin| FollowedMember::stand_in(&origin)).unwrap_or_default();
         let member = self.members.entry(owner).or_insert_with(stand_in);
-        let before = member.instances.replace(instance.clone()).map(|old| member.why_is_out(&old));
+        let old = member.instances.replace(instance.clone());
+        let before = old.as_ref().map(|old| member.why_is_out(old));
+        if let Some(old) = old.map(|old| old.unpack()) {
+            let address = &instance.unpack().address;
+            if old.address != *address {
+                let what = format!("has moved from {} to {address}", old.address);
+                self.write_instance(KeptEvent::new("instance_moved", what), owner, instance, 0);
+            }
+        }
         self.write_transition(owner, instance, before);
     }
 
@@ -388,7 +396,7 @@ fn of_network(event: &Event) -> Option<KeptEvent> {
         Event::PartitionOver => KeptEvent::new("partition_over", "the suspected partition is over"),
         Event::CutOff(true) => KeptEvent::new("isolated", "no other member answers this agent"),
         Event::CutOff(false) => KeptEvent::new("rejoined", "other members answer this agent again"),
-        Event::Warning(warning) => KeptEvent::new("member_warning", warning.to_string()),
+        Event::Warning(warning) => KeptEvent::new("member_warning", tidings::driver::warning_text(warning, None)),
         _ => return None,
     })
 }

@@ -33,11 +33,11 @@ use crate::catalog::packed::unpack_by_member;
 use crate::catalog::summaries::PartSummary;
 use crate::http::error_response::{ErrorResponse, check_service, versioned_text, with_type};
 use crate::http::query::QueryString;
+use tidings_client::output::calls::called_len;
 use tidings_client::output::calls::failover_region;
 use tidings_core::membership::MemberState;
 use tidings_core::records::Key;
 use tidings_core::records::limits::NAME_BYTES_MAX;
-use tidings_core::view::calls::called_len;
 use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, Status};
 

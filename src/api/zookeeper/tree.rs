@@ -9,7 +9,7 @@ use super::node::{path_of, stated_status};
 use super::replies::NodeEvent;
 use super::tree_node::{NodeContent, TreeNode, zxid_at};
 use super::watches::WatchTable;
-use super::weighted::weighted_path;
+use super::weighted::{shows_weight, weighted_path};
 use crate::api::state::HttpState;
 use crate::catalog::changes::{Changes, Topic};
 use crate::catalog::lazy_store::{DerivedEntry, EntryStore, LazyStore};
@@ -209,7 +209,7 @@ impl EntryStore for NodeTree {
     type Content = NodeContent;
 
     fn entries_of(&self, copy: &UnpackedCopy<'_>) -> Vec<DerivedEntry<NodeContent>> {
-        if !has_its_node(&copy.listed()) {
+        if !has_its_node(&copy.listed()) || (copy.is_outweighed && !shows_weight(&copy.listed().instance)) {
             return Vec::new();
         }
         let (instance, packed) = (&copy.listed().one.instance, || copy.packed.instance.clone());

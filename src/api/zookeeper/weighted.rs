@@ -4,7 +4,7 @@ use super::layout::{split_path, url_decoded, url_encoded};
 use super::node::{EphemeralNode, NodeHead};
 use crate::catalog::metadata::operator_weight;
 use crate::formats::dubbo::{is_provider, url_with_weight};
-use crate::formats::stored_value::with_operator_weight;
+use crate::formats::stored_value::{carries_weight, with_operator_weight};
 use tidings_core::records::Instance;
 
 /// A weight is added to the version above this many bits, so that no write of the client leads to the same version.
@@ -21,6 +21,12 @@ pub(super) fn weighted_path(path: &str, instance: &Instance) -> Option<String> {
 pub(super) fn shown_data(instance: &Instance) -> Option<Vec<u8>> {
     let written = EphemeralNode::of(instance)?.data?;
     Some(with_operator_weight(&written, "/payload/metadata", instance).map_or_else(|| written.into(), Into::into))
+}
+
+/// Whether the readers of the node of an instance can heed a weight of 0.
+pub(super) fn shows_weight(instance: &Instance) -> bool {
+    let Some(node) = EphemeralNode::of(instance) else { return false };
+    is_provider(instance) || carries_weight(&node.data.unwrap_or_default(), "/payload/metadata", instance)
 }
 
 /// Curator's caches ignore new data under an old version.

@@ -197,6 +197,12 @@ impl<'a> ConsulImport<'a> {
         for (file, check) in checks {
             import.outer_check(file, check);
         }
+        if import.services.by_id.is_empty()
+            && import.notes.is_empty()
+            && let Some(first) = files.first()
+        {
+            import.note(&first.0, &"no service is defined here; name the files or the folder of Consul's -config-dir");
+        }
         Ok(import)
     }
 

@@ -201,6 +201,8 @@ async fn show(
     let mut lines = args.control.map(|ControlFrom::Stdin| control::read_stdin());
     let mut redraw = tokio::time::interval(REDRAW_EVERY);
     redraw.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    // A retry completes an earlier reload, and does not make up for a later one that was refused.
+    let mut is_refused = false;
     loop {
         tokio::select! {
             report = events.next_report() => match report {
@@ -227,15 +229,21 @@ async fn show(
                 reloading.notify.reloading();
                 let running = ReloadTarget { args: &mut *args, services, http: reloading.http };
                 let reloaded = reloading.settings.reload(running).await;
+                let is_done = reloaded.as_ref().is_ok_and(|reloaded| reloaded.failed.is_empty());
+                services.note_reload(!is_done);
+                is_refused = reloaded.is_err();
                 reloading.notify.reloaded();
                 if let Some(client) = client {
-                    let _ = client.send(reloaded.as_ref().is_ok_and(|reloaded| reloaded.failed.is_empty()));
+                    let _ = client.send(is_done);
                 }
                 printer.reloaded(reloaded).await?;
             }
             () = reloading.settings.wait_for_retry() => {
                 let running = ReloadTarget { args: &mut *args, services, http: reloading.http };
                 let reloaded = reloading.settings.try_again(running).await;
+                if reloaded.failed.is_empty() && !is_refused {
+                    services.note_reload(false);
+                }
                 printer.reloaded(Ok(reloaded)).await?;
             }
             _ = redraw.tick(), if mode == PrintMode::Screen => printer.redraw().await?,

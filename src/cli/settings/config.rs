@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use tidings::store::saved_cluster;
 use tidings_agent::compat;
 use tidings_agent::http::ConfigEntry;
 use tidings_core::settings::estimate::Estimate;
@@ -217,7 +218,13 @@ fn check(file: &FileArg) -> Result<String, CliFailure> {
     let Some(file) = file else { return Ok("there is no configuration file; none is required\n".to_owned()) };
     let missing = ["name", "cluster"].into_iter().filter(|id| !merged.is_given(id));
     let notes: String = missing.map(|id| format!("the file has no {id}, so the start needs --{id}\n")).collect();
-    Ok(format!("{}: {} settings, nothing wrong\n{notes}", file.path.display(), file.values.len()))
+    if let Some(dir) = node.data_dir.as_ref().filter(|_| merged.is_given("cluster")) {
+        saved_cluster::check(dir, node.cluster.as_str())
+            .map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
+    }
+    let has_slips = super::validate::likely_slips(&member.shown).next().is_some();
+    let verdict = if has_slips { "valid, but see the warnings" } else { "nothing wrong" };
+    Ok(format!("{}: {} settings, {verdict}\n{notes}", file.path.display(), file.values.len()))
 }
 
 /// Returns a line for each protocol setting, with its origin. The lines are TOML comments, because these values follow

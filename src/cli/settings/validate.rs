@@ -72,6 +72,10 @@ const HAS_EFFECT_WITH: [(&str, &[&str]); 10] = [
 /// Settings whose empty variable gets a warning: a script that fails to fill one in leaves the agent open.
 const PROTECTIONS: [&str; 7] = ["key", "key_file", "identity", "http_tokens", "http_cert", "xds_client_ca", "tls_cert"];
 
+/// Settings in bytes. A number below [`SIZE_LIKELY_MIN`] is probably meant as kilobytes or megabytes.
+const SIZES: [&str; 2] = ["instance_budget", "record_max_bytes"];
+const SIZE_LIKELY_MIN: u64 = 1_025;
+
 /// A member that is ready to start.
 #[derive(Debug)]
 pub(crate) struct MemberPlan {
@@ -129,7 +133,28 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     check_directories(args).map_err(blame(shown, &["data_dir", "record"]))?;
     warn_of_settings_without_effect(shown);
     warn_of_empty_protections(shown);
+    for slip in likely_slips(shown) {
+        tracing::warn!("{slip}");
+    }
     Ok((MemberPlan { builder, promise }, ServerPlans { http, dns, sources, shown: shown.to_vec() }))
+}
+
+/// A sentence for each value that is valid, but hardly meant.
+pub(super) fn likely_slips(shown: &[ConfigEntry]) -> impl Iterator<Item = String> {
+    shown.iter().filter_map(|setting| {
+        let key = setting.key.as_str();
+        // The command of a check may be for a shell.
+        let value = setting.value.as_deref()?.split("check=").next()?;
+        let is_variable = |rest: &str| rest.starts_with(|next: char| "{(".contains(next) || next.is_ascii_uppercase());
+        let what = if value.split('$').skip(1).any(is_variable) || value.contains("{{") {
+            "has a placeholder, which stays as it is; write the value itself, or give it with the flag"
+        } else if SIZES.contains(&key) && value.parse().is_ok_and(|bytes: u64| (1..SIZE_LIKELY_MIN).contains(&bytes)) {
+            "counts in bytes, which leaves room for next to nothing; write the whole size"
+        } else {
+            return None;
+        };
+        Some(format!("{key} = {value:?} {what} ({})", origin(shown, key)))
+    })
 }
 
 /// The part of [`validate`] for the settings that SIGHUP can change.
@@ -233,7 +258,15 @@ fn check_addresses(args: &NodeArgs) -> Result<(), CliFailure> {
     for addr in [args.bind].into_iter().chain(args.http.addresses()).chain(args.dns.dns) {
         let mut any_port = addr;
         any_port.set_port(0);
-        let failed = |error| CliFailure::new(Exit::Failed, format!("cannot listen on {addr}: {error}"));
+        let failed = |error: std::io::Error| {
+            let why = match error.kind() {
+                std::io::ErrorKind::AddrNotAvailable => {
+                    "this machine does not have that IP address; use one of its own, or 0.0.0.0".to_owned()
+                }
+                _ => error.to_string(),
+            };
+            CliFailure::new(Exit::Failed, format!("cannot listen on {addr}: {why}"))
+        };
         UdpSocket::bind(any_port).map_err(failed)?;
     }
     // DNS needs its port for both UDP and TCP.

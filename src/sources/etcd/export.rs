@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep};
 use super::EtcdSource;
 use super::api::{EtcdClient, Streamed, encoded, number};
 use super::entries::{lease_of, leases_of};
+use crate::catalog::listing::listed;
 use crate::formats::etcd_keys::KeySource;
 use crate::sources::client::SourceError;
 use crate::sources::other_registry::{ChangedNames, gets_calls_elsewhere, registered_here};
@@ -98,11 +99,15 @@ impl EtcdSource {
         let Self { registry, prefixes, .. } = self;
         let (service, registered) = (registry.own.service(name), registry.mirror().registered(name));
         let mut wanted = Keys::new();
+        let has_weighted = listed(&service).any(|one| gets_calls_elsewhere(&one) && one.instance.weight > 0);
         for one in registered_here(&service)
             .filter(|one| gets_calls_elsewhere(one) && !registered.contains(&TwinKey::of(&one.instance)))
         {
             for (key, source) in KeySource::all_of(&one.one.instance, prefixes).filter(|(key, _)| prefixes.covers(key))
             {
+                if has_weighted && one.instance.weight == 0 && !source.carries_weight() {
+                    continue;
+                }
                 wanted.entry(key.into_owned()).or_insert_with(|| source.value_and_lease().0.into_owned());
             }
         }

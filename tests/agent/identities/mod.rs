@@ -1,6 +1,7 @@
 //! Identities from the command line: the authority, the policy, revocation, and `tidings run`.
 #![cfg(unix)]
 
+mod mistakes;
 mod rules;
 
 use std::fs;
@@ -65,9 +66,10 @@ impl Site {
     }
 
     fn agent(&self, name: &str, options: &str) -> SiteAgent {
-        let mut command = node(name, &["--http", ANY_PORT, "--dns", ANY_PORT]);
-        let process =
-            Process::start(command.args(options.split_whitespace()).current_dir(&self.0).stdin(Stdio::piped()));
+        let mut command = node(name, &options.split_whitespace().collect::<Vec<_>>());
+        let process = Process::start(
+            command.args(["--http", ANY_PORT, "--dns", ANY_PORT]).current_dir(&self.0).stdin(Stdio::piped()),
+        );
         let ready = process.until("ready", |_| true);
         let [addr, http, dns] = ["addr", "http", "dns"].map(|key| ready[key].as_str().expect("an address").to_owned());
         SiteAgent { process, addr, http, dns }

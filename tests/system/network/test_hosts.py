@@ -138,3 +138,10 @@ def test_another_cluster_name_or_key_is_refused_with_a_reason(network):
     wait_for_cluster(a, b)
     for stranger in (other_name, other_key, no_key):
         wait_for_cluster(stranger)
+
+
+def test_joining_the_http_port_names_the_port_of_gossip(network):
+    first, second = hosts_with_ipv4(network, 2)
+    start(first, "a")
+    mistaken = start(second, "b", "--join 10.77.0.1:8500")
+    mistaken.wait_for_line("has the usual port of the HTTP API; join the port of that member's --bind", PATIENCE_S)

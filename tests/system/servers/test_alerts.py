@@ -154,7 +154,14 @@ def test_certificates(cluster: Cluster) -> None:
     assert cluster.is_quiet("TidingsCertificateRefused")
     shell("cp ca.key m1.key")
     cluster.members[1].send_signal(signal.SIGHUP)
-    cluster.fires("TidingsCertificateRefused")
+    cluster.fires("TidingsCertificateRefused", "TidingsReloadFailed")
+
+
+def test_weight_0(cluster: Cluster) -> None:
+    services = ["name=pay,addr=:80,weight=0", "name=web,addr=:81,weight=0", "name=web,addr=:82"]
+    cluster.agent(1, *[f"--service={service}" for service in services])
+    cluster.fires("ServiceWithoutWeight", labels='service_name="pay"')
+    assert cluster.is_quiet("ServiceWithoutWeight", labels='service_name="web"')
 
 
 def test_new_authority(cluster: Cluster) -> None:
@@ -170,6 +177,15 @@ def test_new_authority(cluster: Cluster) -> None:
     cluster.fires("TidingsRulesNeedSigning")
     cluster.agent(2, "--identity", "two", "--allow-default-policy")
     cluster.fires("TidingsRulesRefused")
+
+
+def test_expiring_identity(cluster: Cluster) -> None:
+    shell(f'"$TIDINGS" ca init --cluster {JOB} --dir ca')
+    shell('"$TIDINGS" ca issue agent/one --dir ca --out one --valid-for 1m')
+    cluster.agent(1, "--identity", "one")
+    assert cluster.is_quiet("TidingsIdentityExpires")
+    wait_for("tidings_identity_certificate_end_seconds - time() < 20")
+    cluster.fires("TidingsIdentityExpires")
 
 
 def test_revoked_holder(cluster: Cluster) -> None:

@@ -15,8 +15,8 @@ use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
 use crate::output::{Output, table};
 use crate::v2::{
-    CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstancesJson, ServiceJson, SourcesJson,
-    WithheldJson,
+    CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstanceJson, InstancesJson, ServiceJson,
+    SourcesJson, WithheldJson,
 };
 
 /// Maximum number of instances that are explained, and of events that are shown, for one name.
@@ -202,8 +202,9 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
         let healthy = found.iter().filter(|one| one.healthy).count();
         screen.line(title_line(&format!("{name}: {called} of {all} instances {verb} calls; healthy: {healthy}"))).await;
     }
-    if found.iter().any(|one| !one.healthy) {
-        found.retain(|one| !one.healthy);
+    let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0;
+    if found.iter().any(is_in_trouble) {
+        found.retain(is_in_trouble);
     }
     for one in found.iter().take(EXPLAINED_MAX) {
         let id = one.record.id.as_str();

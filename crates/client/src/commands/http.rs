@@ -19,6 +19,9 @@ use crate::connector::{self, ClientStream, ClientTls, ConnectError, ResponseBody
 use crate::exit::{CliFailure, Exit, chain};
 use crate::v2::{ErrorJson, FIRST_EVENT_ID};
 
+/// The default port of gossip, which is mistaken for that of the API.
+const GOSSIP_PORT: u16 = 7900;
+
 /// Largest response body in bytes. A view with 100,000 instances takes about 50 MiB.
 const ANSWER_BYTES_MAX: usize = 256 * 1024 * 1024;
 
@@ -320,7 +323,15 @@ impl AgentClient {
         let stream = connector::connect(&address.host, address.port, tls.as_ref().map(ClientTls::http1)).await;
         stream.map_err(|error| match error {
             ConnectError::Tcp(error) => {
-                let next = "start one with tidings dev, or say where it is with --api or TIDINGS_HTTP_ADDR";
+                let is_local = address.host == "localhost"
+                    || address.host.parse().is_ok_and(|ip: std::net::IpAddr| ip.is_loopback());
+                let next = if is_local {
+                    "start one with tidings dev, or say where it is with --api or TIDINGS_HTTP_ADDR. An agent that \
+                     runs already needs --http 127.0.0.1:8500, or http in its configuration file"
+                } else {
+                    "an agent whose --http is 127.0.0.1 serves only its own machine; run the command there, or check \
+                     --api, that agent's --http and the firewall"
+                };
                 CliFailure::new(Exit::Unreachable, format!("no agent answers at {address}: {error}; {next}"))
             }
             ConnectError::ServerName(_, error) => CliFailure::new(Exit::Usage, format!("--api {address}: {error}")),
@@ -391,7 +402,10 @@ impl AgentClient {
     }
 
     fn connection_failure(&self, error: &(dyn std::error::Error + 'static)) -> CliFailure {
-        let next = "is it a tidings agent, and http where it should be https?";
+        let next = match self.address.port {
+            GOSSIP_PORT => "that is the usual port of gossip; give --api that of the agent's --http, by default 8500",
+            _ => "is it a tidings agent, and http where it should be https?",
+        };
         let text = format!("the connection to {} broke: {}; {next}", self.address, chain(error));
         CliFailure::new(Exit::Unreachable, text)
     }

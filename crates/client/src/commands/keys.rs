@@ -29,6 +29,7 @@ const KEY_BYTES_MAX: u64 = 64 * 1024;
 /// Secrets are never shown. To replace a key in a running cluster, add the new key, use it once every member has it,
 /// and remove the old one.
 #[derive(Debug, clap::Args)]
+#[command(mut_args = |option| option.global(true))]
 pub struct KeysArgs {
     #[command(flatten)]
     common: Common,

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use tidings_core::sources::SourceKind;
-use tidings_core::view::calls::{CallVerdict, JudgedEntry};
-use tidings_core::view::{ServiceInstance, UnhealthyReason, ViewReader};
+use tidings_core::view::calls::{CallVerdict, JudgedEntry, judged};
+use tidings_core::view::{Service, ServiceInstance, UnhealthyReason, ViewReader};
 
 use super::table::{Cell, GREEN, RED, YELLOW};
 use crate::v2::InstanceJson;
@@ -13,7 +13,7 @@ use crate::v2::InstanceJson;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct InstanceCalls {
     pub verdict: CallVerdict,
-    /// Lists have an instance with the weight 0, but balancers and DNS pass it over.
+    /// Lists that carry weights have an instance with the weight 0, but it gets no calls.
     pub(super) has_weight: bool,
 }
 
@@ -34,13 +34,13 @@ impl InstanceCalls {
     }
 
     pub const fn gets_calls(self) -> bool {
-        self.verdict.gets_calls()
+        self.verdict.gets_calls() && self.has_weight
     }
 
     /// For the column `CALLS`.
     pub fn cell(self) -> Cell {
         let (text, style) = match self.verdict {
-            _ if self.gets_calls() && !self.has_weight => ("yes, but weight 0", YELLOW),
+            _ if self.verdict.gets_calls() && !self.has_weight => ("no, weight 0", YELLOW),
             CallVerdict::Healthy => ("yes", GREEN),
             CallVerdict::LastResort => ("yes, kept", YELLOW),
             CallVerdict::Reserve => ("no, in reserve", YELLOW),
@@ -52,15 +52,18 @@ impl InstanceCalls {
     /// What follows the name of the instance in a sentence.
     pub const fn words(self) -> &'static str {
         match self.verdict {
-            _ if self.gets_calls() && !self.has_weight => {
-                "gets no calls from balancers and DNS, because its weight is 0"
-            }
+            _ if self.verdict.gets_calls() && !self.has_weight => "gets no calls, because its weight is 0",
             CallVerdict::Healthy => "gets calls",
             CallVerdict::LastResort => "gets calls: it is kept, and no instance is healthy",
             CallVerdict::Reserve => "gets no calls while another instance is healthy; it is kept in reserve",
             CallVerdict::Out => "gets no calls",
         }
     }
+}
+
+/// How many instances of a service get calls.
+pub fn called_len(service: &Arc<Service>) -> usize {
+    judged(service).filter(|one| InstanceCalls::of_entry(*one).gets_calls()).count()
 }
 
 /// The status of an instance that is not healthy, or `member_` and the state of its member.

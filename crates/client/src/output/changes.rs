@@ -162,7 +162,9 @@ impl ReportedState {
                 self.member_gone(member.peer.id)?;
                 Some(self.member_down(member, Some(GoneReason::Forgotten)))
             }
-            Event::Warning(warning) => Some(ClusterChange::Error { reason: warning.to_string() }),
+            Event::Warning(warning) => {
+                Some(ClusterChange::Error { reason: tidings::driver::warning_text(&warning, None) })
+            }
             // A fatal event ends the process, which prints the reason.
             _ => None,
         }

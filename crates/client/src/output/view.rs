@@ -7,11 +7,11 @@ use serde::Serialize;
 use tidings::registry::Registry;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Instance, Origin};
-use tidings_core::view::calls::{called_len, judged};
+use tidings_core::view::calls::judged;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{KeepReason, Service, Status, ViewReader};
 
-use super::calls::{InstanceCalls, failover_region};
+use super::calls::{InstanceCalls, called_len, failover_region};
 use super::faults::is_replaced_in;
 use super::notices::{ClusterNotices, service_arguments};
 
@@ -169,7 +169,8 @@ impl ShownService {
 }
 
 fn as_call_keys<S: serde::Serializer>(calls: &InstanceCalls, serializer: S) -> Result<S::Ok, S::Error> {
-    serde_json::json!({ "gets_calls": calls.gets_calls(), "calls": calls.verdict.as_str() }).serialize(serializer)
+    serde_json::json!({ "gets_calls": calls.verdict.gets_calls(), "calls": calls.verdict.as_str() })
+        .serialize(serializer)
 }
 
 fn as_millis<S: serde::Serializer>(age: &Option<Duration>, serializer: S) -> Result<S::Ok, S::Error> {

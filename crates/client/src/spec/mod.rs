@@ -392,8 +392,8 @@ fn did_you_mean(key: &str) -> String {
     }
 }
 
-/// Returns the known word that `word` is likely a misspelling of. It may differ by at most two edits, and by fewer
-/// edits than it has letters.
+/// Returns the known word that `word` is likely a misspelling of. Apart from case, it may differ by at most two edits,
+/// and by fewer edits than it has letters.
 pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     // A longer word is no misspelling of a known one, and the time for the comparison grows with the square of the
     // length.
@@ -401,7 +401,7 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
     if word.chars().count() > WORD_CHARS_MAX {
         return None;
     }
-    let with_distance = known.map(|k| (strsim::osa_distance(word, k), k));
+    let with_distance = known.map(|k| (strsim::osa_distance(&word.to_lowercase(), &k.to_lowercase()), k));
     with_distance.filter(|(edits, k)| *edits <= 2 && *edits < k.len()).min().map(|(_, k)| k)
 }
 

@@ -98,7 +98,7 @@ pub struct ServiceSummaryJson {
     pub instances: usize,
     /// The number of healthy instances.
     pub healthy: usize,
-    /// The number of instances with `gets_calls`; absent up to 0.1.3.
+    /// The number of instances with `gets_calls` and a weight above 0; absent up to 0.1.3.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub called: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -12,6 +12,7 @@ use super::shared_state::SharedDriverState;
 use super::{Driver, DriverConfig, DriverStartError, watchdog};
 use crate::NODE_LOG;
 use crate::host::panics::{Panics, panic_text};
+use tidings_core::effect::Fatal;
 use tidings_core::view::StopReason;
 
 /// A handle to a running driver. The driver stops when the last handle is dropped.
@@ -178,6 +179,9 @@ async fn request_canaries(every: Duration, to_ourselves: mpsc::WeakUnboundedSend
 fn log_end(reason: &StopReason) {
     match reason {
         StopReason::Left | StopReason::Dropped => tracing::debug!(target: NODE_LOG, "stopped: {reason}"),
+        StopReason::Fatal(Fatal::DuplicateName { .. }) => {
+            tracing::error!(target: NODE_LOG, "stopped: {reason}; give this member another --name (TIDINGS_NAME)");
+        }
         _ => tracing::error!(target: NODE_LOG, "stopped: {reason}"),
     }
 }

@@ -41,6 +41,17 @@ const ANSWERS_WITHIN: Duration = Duration::from_millis(400);
 /// How long to wait for a TCP connection.
 const CONNECTS_WITHIN: Duration = Duration::from_secs(1);
 
+/// The ports that are mistaken for that of gossip.
+const OTHER_PORTS: [(u16, &str); 7] = [
+    (8500, "the HTTP API"),
+    (8600, "DNS"),
+    (8301, "Consul's gossip"),
+    (2379, "etcd"),
+    (2181, "ZooKeeper"),
+    (8761, "Eureka"),
+    (8848, "Nacos"),
+];
+
 /// What keeps a member from joining.
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) struct JoinDiagnosis {
@@ -96,8 +107,16 @@ enum Obstacle {
          IPv6)"
     )]
     SmallMtu,
-    #[error("accepts TCP, but does not answer over UDP; allow UDP to and from this port in every firewall on the way")]
+    #[error(
+        "accepts TCP, but does not answer over UDP; allow UDP to and from this port in every firewall on the way, \
+         and check that it is the port of that member's --bind, not of its HTTP API"
+    )]
     UdpBlocked,
+    #[error(
+        "does not answer over UDP, and has the usual port of {0}; join the port of that member's --bind, by default \
+         7900. If it is that port, check that the member runs, and that no firewall drops UDP"
+    )]
+    OtherPort(&'static str),
     #[error("refuses UDP; no member runs there, or a firewall rejects the datagrams")]
     PortClosed,
     #[error("answers neither UDP nor TCP; check that a member runs there, and that no firewall drops UDP")]
@@ -105,8 +124,8 @@ enum Obstacle {
     #[error("cannot be reached: {0}")]
     Unreachable(std::io::Error),
     #[error(
-        "answers over UDP, but has not sent its records; check that datagrams of 1,200 bytes reach this member's port \
-         (MTU, firewall), and that the certificates match"
+        "answers over UDP, but has not sent its records; a firewall may drop UDP to the port of this member's --bind, \
+         so allow that. With --tls-cert or identities, also check that the certificates match"
     )]
     NoRecords,
     #[error("answers over UDP, but the transfer of records has stopped; check the link, and the load of that member")]
@@ -199,7 +218,11 @@ async fn examine(
         return Some(Obstacle::Handshake(refusal));
     }
     let mut probe = HelloProbe::new(&shared.cluster, trust, shared.clock.now(), seed).ok()?;
-    Some(match probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await {
+    let answer = probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await;
+    if let Some((_, protocol)) = OTHER_PORTS.iter().find(|(port, _)| answer.is_err() && *port == seed.port()) {
+        return Some(Obstacle::OtherPort(protocol));
+    }
+    Some(match answer {
         Ok(member) if member.id == shared.peer().id => {
             return may_be_balancer(seed, member.addr.ip()).then_some(Obstacle::LeadsBack);
         }

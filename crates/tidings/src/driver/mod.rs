@@ -36,6 +36,7 @@ mod stall_log;
 pub mod stats;
 #[cfg(feature = "test-cluster")]
 mod tampering;
+mod warning_text;
 mod watchdog;
 
 use std::io;
@@ -73,6 +74,7 @@ use self::shared_writes::SharedWrites;
 use self::stall_figures::StallFigureCopier;
 use self::stall_log::StallLog;
 pub use self::stall_log::{StallClass, StallSummary};
+pub use self::warning_text::warning_text;
 pub(crate) use self::watchdog::WatchedLoop;
 pub use self::watchdog::{LoopProbe, STALLED_META};
 use crate::NODE_LOG;

@@ -4,6 +4,11 @@ use super::text::{MetricFamily, MetricKind, MetricsPage};
 use crate::identity::IdentityState;
 use tidings_core::identity::RulesSignature;
 
+const BEGIN: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_identity_certificate_begin_seconds",
+    "When the certificate of this member's identity became valid, in seconds since 1970.",
+);
 const END: MetricFamily = MetricFamily::new(
     MetricKind::Gauge,
     "tidings_identity_certificate_end_seconds",
@@ -31,6 +36,10 @@ const RULES_NEED_SIGNING: MetricFamily = MetricFamily::new(
 );
 
 pub(super) fn write(page: &mut MetricsPage, state: Option<&IdentityState>) {
+    page.family(BEGIN);
+    if let Some(state) = state {
+        page.series(&[], state.own.not_before as f64);
+    }
     page.family(END);
     if let Some(state) = state {
         page.series(&[], state.own.not_after as f64);

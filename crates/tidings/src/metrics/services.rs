@@ -28,6 +28,11 @@ const INSTANCES: MetricFamily = MetricFamily::new(
     "service_instances",
     "Known instances by status, or by the state of their member if it is not reachable, and by namespace and group.",
 );
+const WITHOUT_WEIGHT: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_service_without_weight",
+    "1 for each service whose healthy instances all have weight 0.",
+);
 const SELECTIONS: MetricFamily = MetricFamily::new(
     MetricKind::Counter,
     "load_balancer_selections",
@@ -68,12 +73,14 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSer
         shown.insert([Some(&**service.name()), service.namespace(), service.group()], by_status(service));
     }
     for (name, counts) in shown {
-        // A label without a value is left out, because Prometheus treats an absent label like an empty one.
-        let named = ["service_name", "service_namespace", "service_group"].into_iter().zip(name);
-        let labels: Vec<_> = named.filter_map(|(label, name)| Some((label, name?))).collect();
+        let labels = service_labels(name);
         for (status, count) in counts {
             page.series(&[&labels[..], &[("status", status)]].concat(), f64::from(count));
         }
+    }
+    page.family(WITHOUT_WEIGHT);
+    for part in parts.iter().filter(|part| lacks_weight(part)).take(SERVICES_SHOWN_MAX) {
+        page.series(&service_labels([Some(part.name()), part.namespace(), part.group()]), 1.0);
     }
     let selections = reader.selections();
     page.family(SELECTIONS);
@@ -93,6 +100,16 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSer
     page.family(HIDDEN);
     page.series(&[("series", "service_instances")], parts.len().saturating_sub(SERVICES_SHOWN_MAX) as f64);
     page.series(&[("series", "load_balancer_selections_total")], hidden as f64);
+}
+
+/// A label without a value is left out, because Prometheus treats an absent label like an empty one.
+fn service_labels(name: [Option<&str>; 3]) -> Vec<(&str, &str)> {
+    let named = ["service_name", "service_namespace", "service_group"].into_iter().zip(name);
+    named.filter_map(|(label, name)| Some((label, name?))).collect()
+}
+
+fn lacks_weight(part: &Service) -> bool {
+    part.healthy_len() > 0 && part.packed().take(part.healthy_len()).all(|one| !one.instance.has_weight())
 }
 
 fn write_by_service(page: &mut MetricsPage, family: MetricFamily, label: &str, counters: &NameCounters<&'static str>) {

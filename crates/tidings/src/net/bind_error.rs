@@ -7,7 +7,10 @@ use std::net::SocketAddr;
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// Another process, or another member in this process, uses the port.
-    #[error("{addr} is already in use")]
+    #[error(
+        "{addr} is already in use; stop the process that has it, or give this member another port with --bind. A \
+         second member on one machine also needs --join with the address of the first"
+    )]
     InUse {
         /// The address.
         addr: SocketAddr,

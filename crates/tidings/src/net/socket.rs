@@ -777,7 +777,7 @@ mod tests {
         let first = Socket::bind(loopback()).unwrap();
         let error = Socket::bind(first.local_addr()).unwrap_err();
         assert!(matches!(error, BindError::InUse { addr } if addr == first.local_addr()));
-        assert_eq!(error.to_string(), format!("{} is already in use", first.local_addr()));
+        assert!(error.to_string().starts_with(&format!("{} is already in use; stop", first.local_addr())));
     }
 
     #[tokio::test]

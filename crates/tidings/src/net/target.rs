@@ -73,6 +73,7 @@ impl FromStr for Target {
                 Ok(_) => Err(wrong(": exec: wants a command")),
                 Err(_) => Err(wrong(": a quote is not closed")),
             },
+            Some((_, rest)) if rest.starts_with("//") => Err(wrong(": it is a URL; give only the host and the port")),
             _ => host(text, ""),
         }
     }

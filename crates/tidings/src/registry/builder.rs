@@ -476,10 +476,7 @@ tidings_core::debug_as_message!(StartError);
 fn refusal_text(refusal: &Option<Warning>) -> String {
     match refusal {
         None => "no answer; check that a member runs there, and that no firewall drops UDP or large datagrams".into(),
-        Some(warning @ Warning::OtherCluster { .. }) => {
-            format!("{warning}; give all members the same cluster name (TIDINGS_CLUSTER) and key")
-        }
-        Some(warning) => warning.to_string(),
+        Some(warning) => crate::driver::warning_text(warning, None),
     }
 }
 

@@ -151,16 +151,16 @@ pub enum KeyError {
     #[error("a cluster key begins with {KEY_PREFIX}")]
     Prefix,
     /// The text has the wrong length.
-    #[error("the cluster key must have {TEXT_LEN} characters, not {found}")]
+    #[error("the cluster key must have {TEXT_LEN} characters, not {found}; copy the whole key again")]
     Length {
         /// The length of the text in characters.
         found: usize,
     },
     /// The text contains characters that are not URL-safe Base64.
-    #[error("the cluster key contains characters that are not URL-safe Base64")]
+    #[error("the cluster key contains characters that are not URL-safe Base64; copy it again")]
     Characters,
     /// The checksum does not match, so the text is mistyped or damaged.
-    #[error("the cluster key is damaged: its checksum does not match")]
+    #[error("the cluster key is damaged: its checksum does not match; copy it again")]
     Checksum,
 }
 

@@ -36,6 +36,18 @@ async fn the_longest_prefix_of_a_key_names_its_namespace() {
 }
 
 #[tokio::test]
+async fn weight_0_has_no_key_while_another_instance_has_a_weight() {
+    let a = agent_with_table(&["format=address"]).await;
+    let has_only = async |port: u16| a.keys().await == [format!("web/127.0.0.1:{port}=127.0.0.1:{port}")];
+    keep(&a.registry, web(80).with_weight(0)).await;
+    eventually("the only instance has a key", async || has_only(80).await).await;
+    let weighted = soon(a.registry.register(web(81))).await.unwrap();
+    eventually("only the instance with a weight has a key", async || has_only(81).await).await;
+    soon(weighted.update(|instance| instance.status = InstanceStatus::Critical)).await.unwrap();
+    eventually("the first key is back", async || has_only(80).await).await;
+}
+
+#[tokio::test]
 async fn a_watcher_follows_an_instance_of_the_library() {
     let a = agent_with_table(&["format=address"]).await;
     let library = member("library", &[&a.registry]).await;

@@ -299,3 +299,30 @@ async fn no_interface_leaves_other_services_decoded() {
         assert_eq!(decoded(), 0, "{interface:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_lists_with_weights_have_weight_0_while_another_instance_has_a_weight() {
+    use Interface::{Dns, Etcd, Eureka, Xds, ZooKeeper};
+
+    let interfaces = Interfaces::of(crate::other_registries::agent("a", &[]).await);
+    for port in [1, 2] {
+        interfaces.agent.put(&format!("web/{port}"), &format!("10.0.0.1:{port}"), 0).await.unwrap();
+    }
+    let listed = interfaces.get("/eureka/apps/WEB");
+    let first = listed["application"]["instance"][0]["instanceId"].as_str().unwrap();
+    let by_id = format!("/eureka/apps/WEB/{}", first.replace('/', "%2F"));
+    for (id, weight, called) in [("web/1", 1, &[1, 2][..]), ("web/1", 0, &[2]), ("web/2", 0, &[]), ("web/1", 3, &[1])] {
+        interfaces.agent.services.set_weight(&id.into(), weight).await.unwrap();
+        let called: BTreeSet<u16> = called.iter().copied().collect();
+        for interface in Interface::ALL {
+            let expected = match interface {
+                Dns | Xds => called.clone(),
+                Etcd | Eureka | ZooKeeper if !called.is_empty() => called.clone(),
+                _ => [1, 2].into(),
+            };
+            assert_eq!(interfaces.ports(interface, "web").await, expected, "{interface:?} after {id} {weight}");
+        }
+        assert_eq!(Screens::of(&interfaces).differences("web", &called), [""; 0]);
+        assert_eq!(interfaces.get(&by_id)["instance"]["port"]["$"], 1);
+    }
+}

@@ -79,10 +79,11 @@ pub(super) fn about_troubles(report: &mut DoctorReport, members: &MembersJson) {
 
 /// A member can take the name of one that is unreachable. If that one returns, both run.
 pub(super) fn about_names(report: &mut DoctorReport, members: &MembersJson) {
-    let mut by_name = BTreeMap::<&str, Vec<String>>::new();
+    // DNS does not tell upper from lower case.
+    let mut by_name = BTreeMap::<String, Vec<String>>::new();
     let running = members.members.iter().filter(|one| one.state == MemberState::Reachable && !one.restarting);
     for member in running.filter(|member| !member.member.is_empty()) {
-        by_name.entry(&member.member).or_default().push(member.addr.to_string());
+        by_name.entry(member.member.to_ascii_lowercase()).or_default().push(member.addr.to_string());
     }
     for (name, addresses) in by_name.iter().filter(|(_, addresses)| addresses.len() > 1).take(NAMED_MAX) {
         let found = format!("{} running members have the name {name}: at {}", addresses.len(), named(addresses));

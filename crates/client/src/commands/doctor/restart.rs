@@ -13,6 +13,11 @@ pub(super) fn has_data_dir(config: &ConfigJson) -> bool {
 pub(super) fn about_restart(report: &mut DoctorReport, stats: &StatsJson) {
     let causes = [
         (
+            "agent_reload_failed",
+            "the last reload has failed: earlier settings are in use, and a restart may fail",
+            "tidings config check and the agent's log say why; correct that, and reload",
+        ),
+        (
             "state_hanging",
             "the disk hangs: a write to the data directory does not end, and a restart loses the latest changes",
             "look at the disk or the mount of the data directory",

@@ -18,7 +18,7 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
         rows.map(|row| service_arguments(&row.service, row.namespace.as_deref(), row.group.as_deref())).collect()
     };
     let last_resorts = situation::of_services(services).last_resorts;
-    let unhealthy = names(&|row| row.called.unwrap_or(row.healthy) == 0);
+    let unhealthy = names(&|row| row.healthy == 0 && row.called.unwrap_or(0) == 0);
     let kept = names(&|row| row.kept.is_some() && row.healthy > 0);
     if let Some(first) = last_resorts.first() {
         let next = format!("these calls fail if the instances are gone; tidings explain {first}");

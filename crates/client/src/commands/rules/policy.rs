@@ -1,8 +1,6 @@
 //! `tidings policy`: shows and changes who may do what.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
@@ -10,19 +8,21 @@ use serde_json::json;
 use tidings_core::identity::ClusterRules;
 
 use super::confirmation::RulesConfirmation;
+use super::policy_change::{PolicyChangeArgs, change};
 use super::policy_file;
-use super::signer::{RulesSigner, SignerArgs, next_change_ms};
+use super::signer::{RulesSigner, SignerArgs};
 use crate::commands::Common;
-use crate::commands::http::AgentClient;
 use crate::exit::{CliFailure, Exit};
 use crate::output::table::printable;
 use crate::output::{Output, utc_time};
-use crate::v2::{IdentityJson, InstancesJson};
+use crate::v2::IdentityJson;
 
 const EXAMPLES: &str = "\
 Examples:
   tidings policy show --identity ann > policy.toml
-  tidings policy apply policy.toml --identity ann";
+  tidings policy apply policy.toml --identity ann --dry-run
+  tidings policy apply policy.toml --identity ann
+  tidings policy undo --identity ann";
 
 /// Show and change what each identity may do.
 ///
@@ -41,6 +41,8 @@ enum PolicySubcommand {
     Show(PolicyShowArgs),
     /// Replace the policy by that of a file; the revocations stay
     Apply(PolicyApplyArgs),
+    /// Restore the policy that your last apply has replaced
+    Undo(PolicyChangeArgs),
     /// Sign the same policy and revocations again; do this before you drop the authority of their last signer
     Sign(PolicySignArgs),
 }
@@ -60,10 +62,7 @@ struct PolicyApplyArgs {
     file: PathBuf,
 
     #[command(flatten)]
-    signer: SignerArgs,
-
-    #[command(flatten)]
-    common: Common,
+    change: PolicyChangeArgs,
 }
 
 #[derive(Debug, clap::Args)]
@@ -82,7 +81,8 @@ struct PolicySignArgs {
 pub(in crate::commands) async fn run(args: PolicyArgs, output: &Output) -> Result<(), CliFailure> {
     match args.command {
         PolicySubcommand::Show(args) => show(args, output).await,
-        PolicySubcommand::Apply(args) => apply(args, output).await,
+        PolicySubcommand::Apply(args) => change(Some(&args.file), args.change, output).await,
+        PolicySubcommand::Undo(args) => change(None, args, output).await,
         PolicySubcommand::Sign(args) => sign(args, output).await,
     }
 }
@@ -103,40 +103,6 @@ async fn show(args: PolicyShowArgs, output: &Output) -> Result<(), CliFailure> {
         screen.line(printable(line)).await;
     }
     Ok(())
-}
-
-async fn apply(args: PolicyApplyArgs, output: &Output) -> Result<(), CliFailure> {
-    let policy = policy_file::read(&args.file)?;
-    let (api, screen) = args.common.open(output)?;
-    let signer = RulesSigner::open(&args.signer, &api).await?;
-    let old = signer.verified_rules()?;
-    let policy = policy_file::normalised(policy, &signer.told.cluster);
-    let before = shown_services(&api).await;
-    let answer =
-        signer.submit(&api, ClusterRules { policy: policy.clone(), policy_at_ms: next_change_ms(&old), ..old }).await?;
-    let confirmation = RulesConfirmation::wait(&api).await?;
-    // A catalog that cannot be read must not keep an operator from applying a policy.
-    if let (Ok(before), Ok(after)) = (before, shown_services(&api).await) {
-        for (service, member) in before.difference(&after) {
-            tracing::warn!("{service:?} at {member:?} is no longer shown; if that is wrong, allow it and apply again");
-        }
-    }
-    let in_force = api.read::<IdentityJson>("/v2/identity").await?.rules;
-    if in_force.policy != policy {
-        let text = format!(
-            "another policy with the later time {} is in force; see tidings policy show. If that time is in the \
-             future, revoke the operator who has signed it, whom tidings history names",
-            utc_time(in_force.policy_at_ms / 1_000)
-        );
-        return Err(CliFailure::new(Exit::Refused, text));
-    }
-    confirmation.report(&screen, "applied the policy", answer.json).await
-}
-
-/// Each service that the agent shows, with each member that has it.
-async fn shown_services(api: &AgentClient) -> Result<BTreeSet<(Arc<str>, Arc<str>)>, CliFailure> {
-    let all: InstancesJson = api.read("/v2/instances?namespace=*").await?;
-    Ok(all.instances.into_iter().map(|one| (Arc::clone(&one.record.service), one.member)).collect())
 }
 
 async fn sign(args: PolicySignArgs, output: &Output) -> Result<(), CliFailure> {

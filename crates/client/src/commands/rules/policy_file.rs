@@ -75,6 +75,7 @@ pub(super) fn check_identity(text: &str) -> Result<(), String> {
 }
 
 fn parse(text: &str) -> Result<IdentityPolicy, String> {
+    let text = &crate::toml_spaces::with_plain_spaces(text);
     let file: PolicyFile = toml::from_str(text).map_err(|error| {
         // The line is not quoted, because the file may be a key that was named by mistake.
         let before = text.bytes().take(error.span().map_or(0, |span| span.start));

@@ -2,6 +2,7 @@
 //! operator sign a policy of its own choice.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Method;
@@ -9,7 +10,8 @@ use serde_json::json;
 use tidings::driver::unix_ms;
 use tidings::identity::IdentityFiles;
 use tidings_core::identity::{
-    CLOCK_SKEW_MAX, ClusterRules, IdentityMode, IdentityName, RuleBook, RulesError, SignedRules,
+    AccessRules, CLOCK_SKEW_MAX, ClusterRules, IdentityMode, IdentityName, IdentityPolicy, RuleBook, RulesError,
+    SignedRules,
 };
 
 use crate::commands::answer::Answer;
@@ -34,6 +36,7 @@ pub(super) struct SignerArgs {
 /// An operator's files, and what an agent says of the rules.
 pub(super) struct RulesSigner {
     pub(super) told: IdentityJson,
+    pub(super) dir: PathBuf,
     files: IdentityFiles,
     /// Knows the operators, and has no rules.
     empty_book: RuleBook,
@@ -45,7 +48,7 @@ impl RulesSigner {
         let dir = args.identity.as_ref().ok_or_else(|| CliFailure::new(Exit::Usage, missing))?;
         let told: IdentityJson = api.read("/v2/identity").await?;
         let files = IdentityFiles::read(dir, &told.cluster).map_err(|e| CliFailure::caused(Exit::Failed, &e))?;
-        Ok(Self { empty_book: RuleBook::new(&told.cluster, &args.identity_operators), told, files })
+        Ok(Self { empty_book: RuleBook::new(&told.cluster, &args.identity_operators), told, dir: dir.clone(), files })
     }
 
     pub(super) const fn own_identity(&self) -> &IdentityName {
@@ -70,6 +73,14 @@ impl RulesSigner {
         Ok(book.access().rules().clone())
     }
 
+    /// What members would allow under this policy.
+    pub(super) fn access_under(&self, policy: &IdentityPolicy) -> Result<Arc<AccessRules>, CliFailure> {
+        let now = unix_ms();
+        let rules =
+            ClusterRules { policy: policy.clone(), policy_at_ms: now, signed_at_ms: now, ..ClusterRules::default() };
+        Ok(Arc::clone(self.sign(&rules)?.1.access()))
+    }
+
     /// Signs the rules, and gives them to the agent.
     pub(super) async fn submit(
         &self,
@@ -81,7 +92,7 @@ impl RulesSigner {
         let future_s = Some(rules.signed_at_ms / 1_000).filter(|_| rules.signed_at_ms >= signed_at_ms);
         let latest = signed_at_ms / 1_000 + CLOCK_SKEW_MAX.as_secs();
         rules.revoked.values_mut().for_each(|until| *until = latest.min(*until));
-        let signed =
+        let (signed, _) =
             self.sign(&ClusterRules { signed_at_ms, policy_at_ms: rules.policy_at_ms.min(signed_at_ms), ..rules })?;
         let body = json!(SignedRulesJson::from(&signed));
         let answer = api.send(Method::POST, "/v2/identity/rules", Some(&body), Duration::ZERO).await;
@@ -111,13 +122,15 @@ impl RulesSigner {
         Err(CliFailure::new(Exit::Refused, text))
     }
 
-    fn sign(&self, rules: &ClusterRules) -> Result<SignedRules, CliFailure> {
+    /// Also returns a book with only these rules.
+    fn sign(&self, rules: &ClusterRules) -> Result<(SignedRules, RuleBook), CliFailure> {
         let json = json!(rules).to_string();
         let message = SignedRules::message_to_attest(&self.told.cluster, &json);
         let attestation = self.files.attest(&message).map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
         let signed = SignedRules { json, attestation };
-        let checked = self.empty_book.clone().add(signed.clone(), self.files.authorities(), unix_ms() / 1_000);
-        checked.map(|_| signed).map_err(|error| {
+        let mut book = self.empty_book.clone();
+        let checked = book.add(signed.clone(), self.files.authorities(), unix_ms() / 1_000);
+        checked.map(|_| (signed, book)).map_err(|error| {
             let also = if matches!(error, RulesError::NoOperator(_)) { " and of this command" } else { "" };
             CliFailure::new(Exit::Refused, format!("{error}{also}"))
         })

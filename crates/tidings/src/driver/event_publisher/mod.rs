@@ -83,7 +83,7 @@ impl EventPublisher {
         for report in &events {
             self.view.apply_report(report);
             let Report::Event(event) = report else { continue };
-            log(event);
+            log(event, &self.shared);
             if let Event::MemberLeft(member) | Event::MemberForgotten(member) = event {
                 self.shared.note_departure(member);
             }
@@ -134,7 +134,7 @@ impl EventPublisher {
             changed.extend(services.iter().map(|service| Arc::clone(service.name())));
         }
         for event in self.view.take_mass_drop_events() {
-            log(&event);
+            log(&event, &self.shared);
             events.push(event.into());
         }
         if is_ready {
@@ -247,14 +247,25 @@ fn log_sources(before: &[SourceStatus], after: Option<&[SourceStatus]>) {
 }
 
 /// Logs an event that an operator should know of.
-fn log(event: &Event) {
+fn log(event: &Event, shared: &SharedDriverState) {
     match event {
-        Event::Warning(warning) => tracing::warn!(target: NODE_LOG, "{warning}"),
+        Event::Warning(warning) => {
+            tracing::warn!(target: NODE_LOG, "{}", super::warning_text(warning, Some(&shared.cluster)));
+        }
+        Event::MemberUp(other) if other.name != shared.name && other.name.eq_ignore_ascii_case(&shared.name) => {
+            tracing::warn!(target: NODE_LOG, "the member {:?} at {} has this member's name but for its case, so DNS \
+                gives both addresses for either; restart one with another --name", other.name, other.peer.addr);
+        }
         Event::PartitionSuspected(split) => {
             tracing::warn!(target: NODE_LOG, lost = split.unreachable, kept = split.reachable,
                 "a partition is suspected: {split}");
         }
         Event::PartitionOver => tracing::info!(target: NODE_LOG, "the suspected partition is over"),
+        Event::CutOff(true) if crate::net::own_address::is_foreign(shared.peer().addr.ip()) => {
+            tracing::warn!(target: NODE_LOG, "no member answers, and this member advertises {}, which is not an \
+                address of its machine; correct --advertise, or check that UDP is forwarded from there",
+                shared.peer().addr);
+        }
         Event::CutOff(true) => {
             tracing::warn!(target: NODE_LOG, "no member answers: this member is cut off, or all others are gone");
         }

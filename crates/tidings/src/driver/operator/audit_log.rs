@@ -131,6 +131,11 @@ impl<'a> AgentSeam<'a> {
         self.audit_log().note(change, other_owner, &author);
     }
 
+    /// Notes the outcome of an operator's request that concerns no instance.
+    pub fn note_request(self, sentence: &str) {
+        self.audit_log().note_cluster_change(sentence);
+    }
+
     /// Calls `listener` with each noted change and the sentence that names its author. It must not wait.
     pub fn listen_to_changes(self, listener: impl Fn(&NotedChange, &str) + Send + 'static) {
         self.audit_log().parts().listeners.push(Box::new(listener));
