@@ -224,6 +224,8 @@ kill \$(jobs -p)
 wait"
 
 step "three-machines.md"
+# One agent has run with the settings of the package.
+on 2 "$(block install 'Debian and Ubuntu' | sed 1d)"
 on 1 "$(block three-machines 'Make a key')"
 for n in 2 3; do on "$n" "mv /shared/10.0.0.$n:cluster.key cluster.key"; done
 names=(none one two three)

@@ -132,7 +132,7 @@ def with_another_address(one, three):
 
 def beside_an_agent(network, one):
     four = Terminal(network, "four", "10.0.0.4")
-    settings = block("docs/guides/three-machines.md", "Configure", "toml").replace('"demo"', '"prod"')
+    settings = block("docs/guides/three-machines.md", "Configure", "toml").replace('"main"', '"prod"')
     (four.folder / "tidings").mkdir()
     file = four.folder / "tidings/tidings.toml"
     file.write_text(settings.replace("/etc/tidings/key", str(one.folder / "cluster.key")))
