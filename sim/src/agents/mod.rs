@@ -267,7 +267,7 @@ impl HistoryRun {
     }
 }
 
-/// These seeds cross the limit on tombstones just when a partition ends.
+/// These seeds cross the limit on tombstones just when a partition ends, or an agent joins.
 #[cfg(test)]
 mod tests {
     use super::run_history;
@@ -280,5 +280,10 @@ mod tests {
     #[test]
     fn the_end_of_a_change_reaches_a_holder_that_has_evicted_its_tombstone() {
         assert_eq!(run_history(6_514).violation, None);
+    }
+
+    #[test]
+    fn a_joining_agent_keeps_the_end_of_a_change_that_is_on_its_disk() {
+        assert_eq!(run_history(2_330).violation, None);
     }
 }

@@ -37,7 +37,8 @@ impl dyn LedgerRole + '_ {
             return;
         }
         self.after_learning(&slot);
-        if class != StatementClass::Changes {
+        // A joining member may still lack the replica that needs a statement.
+        if StatementClass::EVICTABLE.contains(&class) && self.ledger().phase != MemberPhase::Joining {
             self.evict_beyond_limit(class);
         }
     }
@@ -75,6 +76,9 @@ impl dyn LedgerRole + '_ {
         let now = self.ledger().clock.now();
         if !self.take_gc_request() && now < self.ledger().gc.next_step_at {
             return;
+        }
+        for class in StatementClass::EVICTABLE {
+            self.evict_beyond_limit(class);
         }
         let Ledger { store, gc, .. } = self.ledger();
         let next = store.after(gc.scanned_up_to.as_ref()).take(GC_BATCH);

@@ -67,6 +67,14 @@ impl StatementClass {
 
     pub(super) const COUNT: usize = 5;
 
+    /// The classes whose oldest statements are dropped beyond their limit.
+    pub(super) const EVICTABLE: [Self; 4] = [
+        Self::Tombstones(Retention::Brief),
+        Self::Tombstones(Retention::Lasting),
+        Self::Precautions,
+        Self::EndsOfChanges,
+    ];
+
     pub(super) const fn index(self) -> usize {
         match self {
             Self::Tombstones(retention) => retention as usize,
