@@ -262,12 +262,9 @@ impl PastEventWriter {
         let member = self.members.entry(owner).or_insert_with(stand_in);
         let old = member.instances.replace(instance.clone());
         let before = old.as_ref().map(|old| member.why_is_out(old));
-        if let Some(old) = old.map(|old| old.unpack()) {
-            let address = &instance.unpack().address;
-            if old.address != *address {
-                let what = format!("has moved from {} to {address}", old.address);
-                self.write_instance(KeptEvent::new("instance_moved", what), owner, instance, 0);
-            }
+        if let Some(old) = old.filter(|old| !old.has_same_address(instance)) {
+            let what = format!("has moved from {} to {}", old.unpack().address, instance.unpack().address);
+            self.write_instance(KeptEvent::new("instance_moved", what), owner, instance, 0);
         }
         self.write_transition(owner, instance, before);
     }

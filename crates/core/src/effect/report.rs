@@ -48,10 +48,13 @@ pub enum Report {
 
 impl Report {
     /// Whether an instance has only changed a detail, such as its weight: it served before, and serves under the same
-    /// names now.
+    /// names and at the same address now.
     pub fn is_detail(&self) -> bool {
         let Self::Changed { before, instance, .. } = self else { return false };
-        before.is_serving() && instance.is_serving() && before.names() == instance.names()
+        before.is_serving()
+            && instance.is_serving()
+            && before.names() == instance.names()
+            && before.has_same_address(instance)
     }
 
     /// Whether programs get this as an [`Event`].

@@ -8,7 +8,7 @@ use crate::records::{Instance, InstanceStatus, Key, Origin, RecordContent, Versi
 use crate::time::Time;
 use crate::wire::{
     BodyRef, InstanceNames, Proof, Record, content_hash, decode_content, decode_outline, encode_instance,
-    has_same_known_fields, instance_names, is_import, with_stale_mark,
+    encoded_address, has_same_known_fields, instance_names, is_import, with_stale_mark,
 };
 
 /// One version of a record. It never changes.
@@ -299,6 +299,15 @@ impl PackedInstance {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
+    /// Whether both have the same address. Packed instances are not decoded for it.
+    #[doc(hidden)]
+    pub fn has_same_address(&self, other: &Self) -> bool {
+        match self.0.packed_bytes().zip(other.0.packed_bytes()) {
+            Some((ours, theirs)) => encoded_address(ours) == encoded_address(theirs),
+            None => self.unpack().address == other.unpack().address,
+        }
+    }
+
     /// A number that is equal for two instances exactly if they are [the same](Self::is_same), while both exist.
     pub fn identity(&self) -> usize {
         Arc::as_ptr(&self.0).addr()
@@ -403,6 +412,10 @@ mod tests {
                 assert_eq!(["owner", "team", "none"].map(|key| packed.has_meta(key)), [true, false, false]);
             }
         }
+        let mut moved = web.clone();
+        moved.address.port += 1;
+        let has_same_address = |other| PackedInstance::encoded(&web).has_same_address(&PackedInstance::encoded(other));
+        assert_eq!([&scoped, &moved].map(has_same_address), [true, false]);
         assert_ne!(PackedInstance::encoded(&web), PackedInstance::encoded(&web.with_id("other")));
     }
 }

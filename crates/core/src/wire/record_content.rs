@@ -299,6 +299,12 @@ pub(crate) fn instance_names(mut content: &[u8]) -> Result<InstanceNames<'_>, Wi
     Ok(names)
 }
 
+/// Finds the encoded address in the content of an instance's record. It allocates nothing.
+pub(crate) fn encoded_address(content: &[u8]) -> Option<&[u8]> {
+    let mut rest = content.get(1..)?;
+    std::iter::from_fn(|| next_field(&mut rest).ok()).find_map(|(tag, value)| (tag == 2).then_some(value))
+}
+
 /// Whether two valid instances are encoded alike, apart from the fields of newer versions. It allocates nothing.
 pub(crate) fn has_same_known_fields(one: &[u8], other: &[u8]) -> bool {
     fn known_fields(content: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {

@@ -46,7 +46,7 @@ impl Listeners {
         let Some(sender) = self.events.as_ref().filter(|sender| sender.receiver_count() > 0) else { return };
         let mut is_notable = false;
         for event in events {
-            is_notable = is_notable || !event.is_detail() || changes_address(&event);
+            is_notable = is_notable || !event.is_detail();
             self.slept_through += 1;
             // Fails only if the last listener was dropped just now.
             let _ = sender.send(event);
@@ -56,11 +56,6 @@ impl Listeners {
             self.notable.send_replace(());
         }
     }
-}
-
-/// The history shows when an instance has moved. Only a decoded instance has its address.
-fn changes_address(report: &Report) -> bool {
-    matches!(report, Report::Changed { before, instance, .. } if before.unpack().address != instance.unpack().address)
 }
 
 impl Hub {
