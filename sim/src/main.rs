@@ -245,7 +245,7 @@ struct ExperimentArgs {
     /// network.
     #[arg(long, value_parser = nodes)]
     nodes: Option<usize>,
-    /// The network: loopback, lan, region3, wan5, mobile. On loopback, all nodes also share two processors.
+    /// The network: loopback, lan, region3, wan5, mobile. On loopback, all nodes also share two CPU cores.
     #[arg(long, value_name = "NAME")]
     network: Option<Preset>,
     /// Also write the measurements to this file, as JSON

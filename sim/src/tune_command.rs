@@ -42,7 +42,7 @@ pub(crate) struct TuneArgs {
     /// moved, or waits for its host. May be given several times.
     #[arg(long, value_name = "LENGTH/EVERY", help_heading = WORLD)]
     pauses: Vec<Pauses>,
-    /// The same for each member's process alone, as under a processor quota or by swapping
+    /// The same for each member's process alone, as under a CPU quota or by swapping
     #[arg(long, value_name = "LENGTH/EVERY", help_heading = WORLD)]
     process_pauses: Vec<Pauses>,
     /// How often a host falls silent, in the whole cluster. The failed calls are computed with it.

@@ -54,7 +54,7 @@ fn action(step: &Step) -> String {
         Step { loss_at: Some(loss), .. } => format!("hosts {hosts} lose {} of their packets", loss.share),
         Step { slow: Some(slow), .. } => format!("packets of hosts {hosts} take {} longer", slow.by),
         Step { reroute: Some(way), .. } => format!("packets between hosts {hosts} take {} longer", way.by),
-        Step { busy: Some(share), .. } => format!("other programs take {share} of the processors"),
+        Step { busy: Some(share), .. } => format!("other programs take {share} of the CPU time"),
         Step { churn: Some(churn), .. } => format!("{} of the hosts crash and restart each minute", churn.per_min),
         Step { settle_within: Some(within), .. } => format!("the views must agree within {within}"),
         _ => action_at_hosts(&step.acts().concat(), &hosts),

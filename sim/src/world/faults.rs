@@ -121,7 +121,7 @@ impl World {
         self.begin_pause(host, ProcessPause::Frozen(Vec::new()));
     }
 
-    /// Pauses only the process, as a processor quota, swapping or SIGSTOP do. It is like [`freeze`](Self::freeze), but
+    /// Pauses only the process, as a CPU quota, swapping or SIGSTOP do. It is like [`freeze`](Self::freeze), but
     /// the host answers host probes.
     ///
     /// # Panics
