@@ -16,6 +16,7 @@ pub mod nacos;
 mod operations;
 mod peer;
 pub(crate) mod program;
+mod program_lookups;
 mod prometheus;
 pub(crate) mod state;
 mod ui;
@@ -79,7 +80,7 @@ const APIS: &[Api] = &[
         paths: &["/envoy."],
         style: Style::Grpc,
         switch: Some(Switch { name: "xds", is_on: |apis| apis.xds, closes_reads: true }),
-        routes: if_built!("xds", |_| xds::router()),
+        routes: if_built!("xds", |_| xds::router(xds::XdsClients::All)),
     },
 ];
 

@@ -1,5 +1,5 @@
-//! The port at which the program of `tidings run` reads and changes its own instances, and answers queries. It is on
-//! loopback, needs a token that only the program gets, and has a few routes of `/v2`.
+//! The port at which the program of `tidings run` looks services up, changes its own instances, and answers queries. It
+//! is on loopback, and needs a token that only the program gets.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
-use axum::middleware::{Next, from_fn_with_state};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -17,12 +17,16 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use super::middleware::{as_json, token};
+use super::program_lookups::{ProgramLookups, is_xds};
+use super::state::HttpState;
 use super::v2::json::{local_instance, ok};
 use super::v2::messaging::OpenQueries;
 use super::v2::patch;
 use super::v2::types::{OneRegistrationJson, RegistrationsJson};
-use crate::connections::{ClientConnections, ClientOrigin};
+use crate::connections::{ClientConnections, ClientOrigin, max_connections};
+use crate::fallback::Fallback;
 use crate::http::auth::Tokens;
+use crate::http::config::HttpServerConfig;
 use crate::http::error_response::{ErrorResponse, method_not_allowed};
 use crate::http::listener::{ConnectionHandler, PortProtocol, Transport, listen};
 use crate::http::query::QueryString;
@@ -30,8 +34,8 @@ use crate::http::request_json::RequestJson;
 use crate::services::{LocalInstance, LocalServices};
 use tidings_core::records::Key;
 
-/// The most connections at once. A further one replaces an idle one.
-const CONNECTIONS_MAX: u64 = 64;
+/// The most connections at once. A further one replaces an idle one. Each blocking query needs its own.
+const CONNECTIONS_MAX: u64 = 1_024;
 
 /// What must be escaped in a part of a URL's path.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'@').remove(b':');
@@ -43,6 +47,7 @@ pub struct ProgramPort {
     addr: SocketAddr,
     secret: String,
     tokens: Tokens,
+    lookups: HttpServerConfig,
 }
 
 /// The instances of one program.
@@ -50,6 +55,7 @@ struct ProgramApi {
     services: LocalServices,
     ids: Vec<Key>,
     tokens: Tokens,
+    lookups: ProgramLookups,
 }
 
 impl ProgramPort {
@@ -62,12 +68,33 @@ impl ProgramPort {
         let random = generate::<[u8; 24]>(&SystemRandom::new()).map_err(|_| io::Error::other("no random bytes"))?;
         let secret = data_encoding::HEXLOWER.encode(&random.expose());
         let tokens = Tokens::parse(&format!("{secret} write")).map_err(io::Error::other)?;
-        Ok(Self { addr: listener.local_addr()?, listener, secret, tokens })
+        let addr = listener.local_addr()?;
+        let lookups = HttpServerConfig { tokens: Some(tokens.clone()), ..HttpServerConfig::new(addr, "") };
+        Ok(Self { listener, addr, secret, tokens, lookups })
+    }
+
+    /// Names the member's region, and what is answered while the member knows nothing of its cluster.
+    #[must_use]
+    pub fn looking_up_in(mut self, datacenter: &str, fallback: Fallback) -> Self {
+        self.lookups.datacenter = datacenter.into();
+        self.lookups.fallback = fallback;
+        self
+    }
+
+    /// The URL of the port, without a path.
+    pub fn url(&self) -> String {
+        format!("http://{}", self.addr)
+    }
+
+    /// The bootstrap with which gRPC clients use this port. It contains the token.
+    #[cfg(feature = "xds")]
+    pub fn xds_bootstrap(&self) -> String {
+        super::xds::bootstrap(self.addr, &self.secret)
     }
 
     /// The URL of an instance.
     pub fn url_of(&self, id: &Key) -> String {
-        format!("http://{}/v2/registrations/{}", self.addr, utf8_percent_encode(id.as_str(), ESCAPED))
+        format!("{}/v2/registrations/{}", self.url(), utf8_percent_encode(id.as_str(), ESCAPED))
     }
 
     /// The token that each request needs.
@@ -75,26 +102,29 @@ impl ProgramPort {
         &self.secret
     }
 
-    /// Serves the instances with these ids until the future is dropped.
+    /// Serves lookups, and the instances with these ids, until the future is dropped.
     pub async fn serve(self, services: LocalServices, ids: Vec<Key>) {
         let panics = services.registry().seam().panics().clone();
         let closing = watch::Sender::new(false);
         let transport = Transport { counters: Arc::default(), closing: closing.subscribe(), panics };
         let queries = OpenQueries::new(services.registry().clone(), transport.clone());
-        let api = Arc::new(ProgramApi { services, ids, tokens: self.tokens });
+        let lookups = ProgramLookups::new({
+            let services = services.clone();
+            let closing = closing.subscribe();
+            move || HttpState::new(services, self.lookups, self.addr, closing)
+        });
+        let api = Arc::new(ProgramApi { services, ids, tokens: self.tokens, lookups });
         let router = Router::new()
             .route("/v2/registrations", get(list))
             .route("/v2/registrations/{instance}", get(show).patch(change))
             .merge(queries.routes())
+            .route_layer(from_fn(refuse_parameters))
             .method_not_allowed_fallback(method_not_allowed)
-            .fallback(async || {
-                let served = "/v2/registrations, /v2/handlers and /v2/answers";
-                ErrorResponse::not_found(format!("this port serves only {served}; --http opens the rest"))
-            })
+            .fallback(look_up)
             .layer(from_fn_with_state(Arc::clone(&api), authorize))
             .with_state(api);
         let handler = ConnectionHandler {
-            connections: ClientConnections::new(CONNECTIONS_MAX),
+            connections: ClientConnections::new(CONNECTIONS_MAX.min(max_connections().0)),
             protocol: PortProtocol::Http(router),
             certificate: None,
             transport,
@@ -113,15 +143,24 @@ impl ProgramApi {
 }
 
 async fn authorize(State(api): State<Arc<ProgramApi>>, query: QueryString, request: Request, next: Next) -> Response {
-    let response = if api.tokens.scope(token(request.headers(), &query)).is_none() {
+    let response = if !is_xds(&request) && api.tokens.scope(token(request.headers(), &query)).is_none() {
         let text = "this needs the token in TIDINGS_INSTANCE_TOKEN; send it as Authorization: Bearer TOKEN";
         ErrorResponse::new(StatusCode::UNAUTHORIZED, text).into_response()
-    } else if let Some(unknown) = query.names().find(|name| *name != "token") {
-        ErrorResponse::bad_request(format!("this port has no parameter {unknown:.128?}")).into_response()
     } else {
         next.run(request).await
     };
     if response.status().is_success() { response } else { as_json(response) }
+}
+
+async fn refuse_parameters(query: QueryString, request: Request, next: Next) -> Result<Response, ErrorResponse> {
+    if let Some(unknown) = query.names().find(|name| *name != "token") {
+        return Err(ErrorResponse::bad_request(format!("this port has no parameter {unknown:.128?}")));
+    }
+    Ok(next.run(request).await)
+}
+
+async fn look_up(State(api): State<Arc<ProgramApi>>, request: Request) -> Response {
+    api.lookups.answer(request).await
 }
 
 async fn list(State(api): State<Arc<ProgramApi>>) -> Response {

@@ -11,7 +11,8 @@ use tidings::driver::operator::NotedChange;
 
 /// The routes that write only through [`crate::services`], which checks and notes each change. The routes that this
 /// file does not list refuse the writes of a token for single services.
-const INSTANCE_ROUTES: [&str; 19] = [
+const INSTANCE_ROUTES: [&str; 20] = [
+    "/v2/connected-registrations",
     "/v2/registrations",
     "/v2/registrations/{instance}",
     "/v2/registrations/{instance}/weight",

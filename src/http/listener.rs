@@ -221,8 +221,9 @@ impl ConnectionHandler {
     }
 }
 
-/// The gRPC methods with which clients of etcd and Nacos keep their instances registered.
-const LEASE_METHODS: [&str; 5] = ["/LeaseGrant", "/LeaseKeepAlive", "KV/Put", "/Request/request", "/requestBiStream"];
+/// The ends of the paths with which clients keep their instances registered.
+const LEASE_METHODS: [&str; 6] =
+    ["/connected-registrations", "/LeaseGrant", "/LeaseKeepAlive", "KV/Put", "/Request/request", "/requestBiStream"];
 
 /// Answers a request. The connection counts as in use from the moment when the whole request has arrived, or when the
 /// response begins if that is sooner. It stays in use until the whole response is written.

@@ -1032,6 +1032,7 @@ async fn every_v2_response_matches_the_openapi_document() {
         ("PUT", "/v2/registrations/{instance}", "/v2/registrations/web-1", Some(&registration), 200),
         ("PUT", "/v2/registrations/{instance}", "/v2/registrations/web-2", Some(&registration), 400),
         ("POST", "/v2/registrations", "/v2/registrations", Some(&weight), 400),
+        ("POST", "/v2/connected-registrations", "/v2/connected-registrations", Some(&weight), 400),
         ("POST", "/v2/registrations", "/v2/registrations", Some(&json!([registration])), 200),
         ("GET", "/v2/registrations", "/v2/registrations", None, 200),
         ("GET", "/v2/registrations/{instance}", "/v2/registrations/web-1", None, 200),

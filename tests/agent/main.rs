@@ -9,6 +9,7 @@ mod checks;
 mod cli;
 mod client;
 mod config_file;
+mod connected;
 mod dns;
 mod hanging;
 mod http;

@@ -227,6 +227,33 @@ fn a_program_changes_its_instance_with_its_token_and_keeps_its_check() {
 }
 
 #[test]
+fn a_program_without_a_service_looks_up_only_with_its_token() {
+    let a = Watcher::start();
+    let _web = a.run("w", &["web:80", "--no-check"], "read line");
+    let script = "echo \"told $TIDINGS_MEMBER_URL $TIDINGS_INSTANCE_TOKEN\"; read line";
+    let caller = Process::start(run(&["--join", &a.seed, "--", "sh", "-c", script]).stdin(Stdio::piped()));
+    let told = after(&caller, "told http://");
+    let (addr, token) = told.split_once(' ').expect("two words");
+    let status = |path: &str, token: &str| request(addr, "GET", path, token, &Value::Null).expect("an answer").0;
+    eventually("it finds the service", || status("/v2/services/web?healthy=true&dc=dc1", token) == 200);
+    for path in ["/v2/services", "/v2/services/web", "/v2/services/web/owner?key=k", "/v2/instances"] {
+        assert_eq!([status(path, token), status(path, "")], [200, 401], "{path}");
+    }
+    assert_eq!(status("/v2/services/web?helthy=true", token), 400);
+    assert_eq!(status("/v2/registrations?member=a", token), 400);
+    assert_eq!(status("/v2/config", token), 404);
+}
+
+#[test]
+fn only_a_bootstrap_of_the_user_is_kept() {
+    const CONFIG: &str = "GRPC_XDS_BOOTSTRAP_CONFIG";
+    let told = |variables: &[(&str, &str)]| output(run(&["--", "printenv", CONFIG]).envs(variables.iter().copied())).1;
+    assert_eq!(told(&[(CONFIG, "{}")]), "{}\n");
+    assert_eq!(told(&[("GRPC_XDS_BOOTSTRAP", "own.json")]), "");
+    assert!(told(&[(CONFIG, "of outer"), ("TIDINGS_INSTANCE_TOKEN", "outer")]).contains("xds_servers"));
+}
+
+#[test]
 fn maint_warns_if_a_restart_would_end_the_maintenance() {
     let (a, dir) = (Watcher::start(), tempfile::tempdir().expect("a temporary directory"));
     for (name, options) in [("forgets", &[][..]), ("keeps", &["--data-dir", dir.path().to_str().expect("text")])] {

@@ -20,7 +20,7 @@ const SAMPLES_MAX: usize = 6;
 type StatsSample = (Instant, Vec<(&'static str, u64)>);
 
 /// The last samples, the oldest first. The very first one stands for the start, and is empty.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct EarlierStats(Arc<Mutex<VecDeque<StatsSample>>>);
 
 impl EarlierStats {

@@ -1,6 +1,7 @@
 //! `/v2`, the native API. `routes` lists its operations, and `types` has their bodies.
 
 mod address_mismatches;
+mod connected;
 mod digest;
 mod earlier_stats;
 mod event_stream;
@@ -107,6 +108,14 @@ impl FromRef<V2Api> for Arc<HttpState> {
 impl V2Api {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
         http.registry.seam().time_stalls_closely();
+        Self {
+            kept_events: history::KeptEvents::start(&http),
+            earlier_stats: earlier_stats::EarlierStats::start(&http),
+            ..Self::without_history(http)
+        }
+    }
+
+    fn without_history(http: Arc<HttpState>) -> Self {
         let hash = digest::digest(http.reader.clone(), &http.changes);
         let indexes = ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, LocalDataSource::none());
         let indexes = Arc::new(indexes.following(&http.changes));
@@ -114,8 +123,8 @@ impl V2Api {
         http.follow(&indexes, None);
         let summaries = Arc::new(ServiceSummaries::new(&http.reader, Some(&http.changes)));
         Self {
-            kept_events: history::KeptEvents::start(&http),
-            earlier_stats: earlier_stats::EarlierStats::start(&http),
+            kept_events: history::KeptEvents::default(),
+            earlier_stats: earlier_stats::EarlierStats::default(),
             open_queries: messaging::OpenQueries::new(http.registry.clone(), event_stream::transport_of(&http)),
             http,
             indexes,
@@ -135,8 +144,18 @@ impl V2Api {
 
 /// The routes of `/v2`, and the health endpoints.
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
-    let api = V2Api::new(Arc::clone(http));
-    let served = routes::all().filter_map(|operation| Some((operation.route(), operation.handler.clone()?)));
+    router_of(V2Api::new(Arc::clone(http)), |_| true)
+}
+
+/// The routes that look services up.
+pub(super) fn lookup_router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+    let is_lookup = |path: &str| path.starts_with("/v2/services") || path == "/v2/instances";
+    router_of(V2Api::without_history(Arc::clone(http)), is_lookup)
+}
+
+fn router_of(api: V2Api, is_served: fn(&str) -> bool) -> Router<Arc<HttpState>> {
+    let operations = routes::all().filter(|operation| is_served(operation.path));
+    let served = operations.filter_map(|operation| Some((operation.route(), operation.handler.clone()?)));
     served
         .fold(Router::new(), |router, (path, handler)| router.route(&path, handler))
         .route_layer(axum::middleware::from_fn(refuse_unknown_parameters))

@@ -8,8 +8,8 @@ use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
 use super::{
-    address_mismatches, events, explain, forget, history, identity, key_owner, livez, measure, messaging, openapi,
-    patch, read, readyz, sources, tags, withheld, write,
+    address_mismatches, connected, events, explain, forget, history, identity, key_owner, livez, measure, messaging,
+    openapi, patch, read, readyz, sources, tags, withheld, write,
 };
 
 /// The operations with one tag of the OpenAPI document.
@@ -223,6 +223,16 @@ fn instance_writes() -> Vec<Operation> {
             .with(&[INSTANCE])
             .takes::<RegistrationRequestJson>()
             .answers::<OneRegistrationJson>()
+            .fails(&[409, 500]),
+        Operation::new(Method::POST, "/v2/connected-registrations", connected::register)
+            .about("register_connected", "Register an instance that ends with this connection.")
+            .details(
+                "The first server-sent event is `registered`, with the `registration`. The event `ended` says that \
+                 the instance was withdrawn or registered again. If the stream breaks without it, send the request \
+                 again.",
+            )
+            .takes::<RegistrationRequestJson>()
+            .answers_raw(200, &["text/event-stream"], "A stream. A comment every 15 s keeps the connection open.")
             .fails(&[409, 500]),
         Operation::new(Method::PATCH, "/v2/registrations/{instance}", patch::at_any_member)
             .about("patch", "Change single fields of an instance. Its checks and its maintenance stay.")

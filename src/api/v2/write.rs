@@ -142,7 +142,7 @@ fn check_of(spec: CheckSpecJson) -> Result<Check, ErrorResponse> {
     Ok(check)
 }
 
-fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
+pub(super) fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
     let mut request: RegistrationRequestJson = read(said)?;
     let checks = std::mem::take(&mut request.checks);
     if checks.len() > CHECKS_MAX {

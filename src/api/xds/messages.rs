@@ -21,8 +21,40 @@ pub struct ErrorDetail {
     pub message: String,
 }
 
+/// What a client says about itself. Only its first request must have this.
+#[derive(Clone, PartialEq, Message)]
+pub struct XdsNode {
+    #[prost(message, optional, tag = "3")]
+    pub metadata: Option<NodeMetadata>,
+    #[prost(string, tag = "6")]
+    pub user_agent_name: String,
+}
+
+impl XdsNode {
+    /// A value of its metadata. One that is no text reads as empty.
+    pub(super) fn metadata_text(&self, key: &str) -> Option<&str> {
+        Some(&self.metadata.as_ref()?.fields.get(key)?.string_value)
+    }
+}
+
+/// `google.protobuf.Struct`.
+#[derive(Clone, PartialEq, Message)]
+pub struct NodeMetadata {
+    #[prost(btree_map = "string, message", tag = "1")]
+    pub fields: BTreeMap<String, NodeMetadataValue>,
+}
+
+/// `google.protobuf.Value`.
+#[derive(Clone, PartialEq, Message)]
+pub struct NodeMetadataValue {
+    #[prost(string, tag = "3")]
+    pub string_value: String,
+}
+
 #[derive(Clone, PartialEq, Message)]
 pub struct DiscoveryRequest {
+    #[prost(message, optional, tag = "2")]
+    pub node: Option<XdsNode>,
     #[prost(string, repeated, tag = "3")]
     pub resource_names: Vec<String>,
     #[prost(string, tag = "4")]
@@ -47,6 +79,8 @@ pub struct DiscoveryResponse {
 
 #[derive(Clone, PartialEq, Message)]
 pub struct DeltaDiscoveryRequest {
+    #[prost(message, optional, tag = "1")]
+    pub node: Option<XdsNode>,
     #[prost(string, tag = "2")]
     pub type_url: String,
     #[prost(string, repeated, tag = "3")]
@@ -178,6 +212,9 @@ pub struct XdsCluster {
     pub discovery_type: i32,
     #[prost(message, optional, tag = "3")]
     pub eds_cluster_config: Option<EdsClusterConfig>,
+    /// 0 is round robin, and 1 least request.
+    #[prost(int32, tag = "6")]
+    pub lb_policy: i32,
     #[prost(message, optional, tag = "10")]
     pub circuit_breakers: Option<CircuitBreakers>,
     #[prost(message, optional, tag = "27")]
@@ -186,6 +223,42 @@ pub struct XdsCluster {
     pub upstream_connection_options: Option<UpstreamConnectionOptions>,
     #[prost(btree_map = "string, message", tag = "36")]
     pub typed_extension_protocol_options: BTreeMap<String, AnyMessage>,
+    /// Replaces `lb_policy` in the clients that know it.
+    #[prost(message, optional, tag = "41")]
+    pub load_balancing_policy: Option<LoadBalancingPolicy>,
+}
+
+/// A client takes the first policy that it supports.
+#[derive(Clone, PartialEq, Message)]
+pub struct LoadBalancingPolicy {
+    #[prost(message, repeated, tag = "1")]
+    pub policies: Vec<OfferedPolicy>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct OfferedPolicy {
+    #[prost(message, optional, tag = "4")]
+    pub typed_extension_config: Option<TypedExtensionConfig>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct TypedExtensionConfig {
+    #[prost(string, tag = "1")]
+    pub name: String,
+    #[prost(message, optional, tag = "2")]
+    pub typed_config: Option<AnyMessage>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct WrrLocality {
+    #[prost(message, optional, tag = "1")]
+    pub endpoint_picking_policy: Option<LoadBalancingPolicy>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct LeastRequestPolicy {
+    #[prost(message, optional, tag = "1")]
+    pub choice_count: Option<u32>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -314,4 +387,9 @@ pub struct XdsSocketAddress {
     pub address: String,
     #[prost(uint32, tag = "3")]
     pub port_value: u32,
+}
+
+/// Wraps a message together with the name of its type.
+pub(super) fn extension(type_name: &str, message: &impl Message) -> AnyMessage {
+    AnyMessage { type_url: format!("type.googleapis.com/{type_name}"), value: message.encode_to_vec() }
 }

@@ -3,21 +3,26 @@
 //!
 //! The module is public only for tests and fuzzing.
 
+mod balancer;
 mod built_endpoints;
 pub mod messages;
 mod resources;
 pub mod session;
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Extension, State};
 use axum::response::Response;
 use axum::routing::post;
+use serde_json::json;
 use tonic::Status;
 
+use self::balancer::{BALANCER_KEY, LEAST_REQUEST, XdsBalancer};
 use self::built_endpoints::BuiltEndpoints;
 use self::messages::{DeltaDiscoveryRequest, DiscoveryRequest};
 use self::session::{XDS_NAMES_MAX, XdsProblem, XdsRequest, XdsSession};
@@ -27,18 +32,42 @@ use crate::connections::ClientOrigin;
 use crate::http::config::HTTP_LOG;
 use crate::http::grpc::{self, GrpcStream};
 
-pub(super) fn router() -> Router<Arc<HttpState>> {
+/// gRPC sends call credentials only over TLS, and quotes a node's id in its errors. So the token is in the metadata.
+const TOKEN_KEY: &str = "tidings_token";
+
+/// How long a stream may occupy the port of a program before it shows its token.
+const TOKEN_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Which of the clients that reach a port get resources.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum XdsClients {
+    All,
+    WithToken,
+}
+
+/// The bootstrap with which gRPC clients use the port of a program.
+pub(super) fn bootstrap(addr: SocketAddr, token: &str) -> String {
+    let server =
+        json!({ "server_uri": addr, "channel_creds": [{ "type": "insecure" }], "server_features": ["xds_v3"] });
+    let metadata = json!({ TOKEN_KEY: token, BALANCER_KEY: LEAST_REQUEST });
+    json!({ "xds_servers": [server], "node": { "id": "tidings-run", "locality": {}, "metadata": metadata } })
+        .to_string()
+}
+
+pub(super) fn router(clients: XdsClients) -> Router<Arc<HttpState>> {
     let service = "/envoy.service.discovery.v3.AggregatedDiscoveryService";
     Router::new()
         .route(&format!("{service}/StreamAggregatedResources"), post(call::<DiscoveryRequest>))
         .route(&format!("{service}/DeltaAggregatedResources"), post(call::<DeltaDiscoveryRequest>))
         .route_layer(Extension(Arc::<BuiltEndpoints>::default()))
+        .route_layer(Extension(clients))
 }
 
 async fn call<R: XdsRequest>(
     State(http): State<Arc<HttpState>>,
     origin: Extension<ClientOrigin>,
     Extension(built): Extension<Arc<BuiltEndpoints>>,
+    Extension(clients): Extension<XdsClients>,
     body: Body,
 ) -> Response {
     let refusal = match http.apis.xds_client_authority {
@@ -46,7 +75,7 @@ async fn call<R: XdsRequest>(
         None if !origin.is_loopback => "xDS serves only clients on loopback; start the agent with --xds-client-ca",
         _ => {
             return grpc::stream(http.transport(), body, crate::http::BODY_BYTES_MAX, |stream| {
-                serve::<R>(http, XdsSession::sharing(built), stream)
+                serve::<R>(http, built, clients, stream)
             });
         }
     };
@@ -54,26 +83,38 @@ async fn call<R: XdsRequest>(
     Status::permission_denied(refusal).into_http()
 }
 
+/// `None` if the client sends no request.
+async fn first_request<R: XdsRequest>(
+    http: &HttpState,
+    clients: XdsClients,
+    stream: &mut GrpcStream,
+) -> Result<Option<R>, Status> {
+    if clients == XdsClients::All {
+        return stream.receive().await;
+    }
+    let request = tokio::time::timeout(TOKEN_TIMEOUT, stream.receive::<R>()).await.unwrap_or(Ok(None))?;
+    let token = request.as_ref().and_then(|request| request.node()?.metadata_text(TOKEN_KEY));
+    if http.access_of(token).scope.is_none() {
+        let text = format!("this port needs the value of TIDINGS_INSTANCE_TOKEN as {TOKEN_KEY} in the node's metadata");
+        return Err(Status::unauthenticated(text));
+    }
+    Ok(request)
+}
+
 async fn serve<R: XdsRequest>(
     http: Arc<HttpState>,
-    mut session: XdsSession,
+    built: Arc<BuiltEndpoints>,
+    clients: XdsClients,
     mut stream: GrpcStream,
 ) -> Result<(), Status> {
+    let Some(first) = first_request::<R>(&http, clients, &mut stream).await? else { return Ok(()) };
+    let balancer = first.node().map(XdsBalancer::asked_by).transpose().map_err(Status::invalid_argument)?;
+    let mut session = XdsSession::sharing(built, balancer.unwrap_or_default());
     let mut has_warned = false;
     let mut wakes = http.changes.subscribe(session.topics());
     let mut cursor = ChangeCursor::default();
+    let mut handled = session.handle(first);
     loop {
-        let handled = tokio::select! {
-            request = stream.receive::<R>() => {
-                let Some(request) = request? else { return Ok(()) };
-                let handled = session.handle(request);
-                if session.take_has_new_names() {
-                    wakes.set_topics(session.topics());
-                }
-                handled
-            }
-            changed = wakes.changed() => Ok(changed.map_err(|_| Status::unavailable("the member has stopped"))?),
-        };
         match handled {
             Ok(()) => {}
             Err(XdsProblem::TooManyNames) => {
@@ -87,10 +128,20 @@ async fn serve<R: XdsRequest>(
                 }
             }
         }
+        if session.take_has_new_names() {
+            wakes.set_topics(session.topics());
+        }
         if !http.knows_nothing() {
             for response in session.responses_after::<R>(&wakes.since(&mut cursor), &http.reader) {
                 stream.send(&response).await?;
             }
         }
+        handled = tokio::select! {
+            request = stream.receive::<R>() => {
+                let Some(request) = request? else { return Ok(()) };
+                session.handle(request)
+            }
+            changed = wakes.changed() => Ok(changed.map_err(|_| Status::unavailable("the member has stopped"))?),
+        };
     }
 }

@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use prost::Message;
+use prost::Message as _;
 
+use super::balancer::XdsBalancer;
 use super::messages::{
     AnyMessage, ApiListener, AssignmentPolicy, CircuitBreakers, CircuitThresholds, ClusterLoadAssignment,
     CommonLbConfig, ConfigSource, EdsClusterConfig, HttpConnectionManager, HttpFilter, HttpProtocolOptions, LbEndpoint,
     Listener, LocalityLbEndpoints, Rds, Route, RouteAction, RouteConfiguration, RouteMatch, UpstreamConnectionOptions,
     UseDownstreamHttpConfig, VirtualHost, XdsAddress, XdsCluster, XdsEndpoint, XdsLocality, XdsSocketAddress,
-    XdsTcpKeepalive,
+    XdsTcpKeepalive, extension,
 };
 use crate::catalog::changes::Topic;
 use crate::catalog::listing::listed;
@@ -77,12 +78,12 @@ impl ResourceType {
         })
     }
 
-    pub(super) fn build(self, name: &str, source: &ResourceSource) -> AnyMessage {
+    pub(super) fn build(self, name: &str, source: &ResourceSource, balancer: XdsBalancer) -> AnyMessage {
         let value = match (self, source) {
             (_, ResourceSource::ServiceNames(names)) => all_routes(names).encode_to_vec(),
-            (_, ResourceSource::Instances(regions)) => endpoints(name, regions).encode_to_vec(),
-            (Self::Endpoints, _) => endpoints(name, &[]).encode_to_vec(),
-            (Self::Cluster, _) => cluster(name).encode_to_vec(),
+            (_, ResourceSource::Instances(regions)) => endpoints(name, regions, balancer).encode_to_vec(),
+            (Self::Endpoints, _) => endpoints(name, &[], balancer).encode_to_vec(),
+            (Self::Cluster, _) => cluster(name, balancer).encode_to_vec(),
             (Self::Listener, _) => listener(name).encode_to_vec(),
             (Self::Routes, _) => {
                 let virtual_hosts = vec![virtual_host(name, vec!["*".to_owned()])];
@@ -170,7 +171,7 @@ const NO_CALL_LIMIT: Option<u32> = Some(i32::MAX as u32);
 const KEEPALIVE: XdsTcpKeepalive =
     XdsTcpKeepalive { keepalive_time: Some(10), keepalive_interval: Some(5), keepalive_probes: Some(3) };
 
-fn cluster(name: &str) -> XdsCluster {
+fn cluster(name: &str, balancer: XdsBalancer) -> XdsCluster {
     const OPTIONS: &str = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
     let both = UseDownstreamHttpConfig { http_protocol_options: Some(()), http2_protocol_options: Some(()) };
     let options = extension(OPTIONS, &HttpProtocolOptions { use_downstream_protocol_config: Some(both) });
@@ -183,6 +184,8 @@ fn cluster(name: &str) -> XdsCluster {
         name: name.to_owned(),
         discovery_type: 3,
         eds_cluster_config: Some(EdsClusterConfig { eds_config: ADS }),
+        lb_policy: balancer.lb_policy(),
+        load_balancing_policy: balancer.load_balancing_policy(),
         circuit_breakers: Some(CircuitBreakers { thresholds }),
         upstream_connection_options: Some(UpstreamConnectionOptions { tcp_keepalive: Some(KEEPALIVE) }),
         // By default Envoy calls unhealthy instances too once they are more than half.
@@ -202,27 +205,31 @@ const OVERPROVISIONING_PERCENT: u32 = 1_000_000;
 
 /// Each region is one priority. gRPC clients reject a gap in the priorities, and do not count one without an instance
 /// to call. So only regions that have one are listed, or else only the first.
-fn endpoints(name: &str, regions: &[Arc<Service>]) -> ClusterLoadAssignment {
+fn endpoints(name: &str, regions: &[Arc<Service>], balancer: XdsBalancer) -> ClusterLoadAssignment {
     let (mut endpoints, mut taken, mut priority) = (Vec::new(), BTreeSet::new(), 0);
     for service in regions {
-        let localities = localities(service, &mut taken);
+        let localities = localities(service, balancer, &mut taken);
         if localities.iter().any(|locality| locality.load_balancing_weight.is_some()) {
             endpoints.extend(localities.into_iter().map(|locality| LocalityLbEndpoints { priority, ..locality }));
             priority += 1;
         }
     }
     if let Some(first) = regions.first().filter(|_| priority == 0) {
-        endpoints = localities(first, &mut BTreeSet::new());
+        endpoints = localities(first, balancer, &mut BTreeSet::new());
     }
     let policy = (priority > 1).then_some(AssignmentPolicy { overprovisioning_factor: Some(OVERPROVISIONING_PERCENT) });
     ClusterLoadAssignment { cluster_name: name.to_owned(), endpoints, policy }
 }
 
-/// The instances of one region by zone. `taken` has the addresses that are listed already.
-fn localities(service: &Arc<Service>, taken: &mut BTreeSet<SocketAddr>) -> Vec<LocalityLbEndpoints> {
+/// The instances of one region by locality. `taken` has the addresses that are listed already.
+fn localities(
+    service: &Arc<Service>,
+    balancer: XdsBalancer,
+    taken: &mut BTreeSet<SocketAddr>,
+) -> Vec<LocalityLbEndpoints> {
     let mut instances: Vec<_> = listed(service).collect();
     instances.sort_by_key(|one| !one.gets_calls);
-    let mut zones = BTreeMap::<&str, LocalityLbEndpoints>::new();
+    let mut zones = BTreeMap::<_, LocalityLbEndpoints>::new();
     for one in &instances {
         // Clients reject all endpoints if one has a host name, no weight, or the address of another.
         let instance = &one.instance;
@@ -231,10 +238,10 @@ fn localities(service: &Arc<Service>, taken: &mut BTreeSet<SocketAddr>) -> Vec<L
         if instance.weight == 0 || addr.port() == 0 || !taken.insert(addr) {
             continue;
         }
-        let zone = zone_of_instance(instance, &one.member);
-        let locality = zones.entry(zone).or_default();
+        let zone = balancer.locality(zone_of_instance(instance, &one.member), instance.weight);
+        let locality = zones.entry(zone.clone()).or_default();
         let region = || region_of(one).map(ToString::to_string).unwrap_or_default();
-        locality.locality.get_or_insert_with(|| XdsLocality { region: region(), zone: zone.to_owned() });
+        locality.locality.get_or_insert_with(|| XdsLocality { region: region(), zone: zone.into_owned() });
         let health_status = match instance.status {
             _ if one.gets_calls => HEALTHY,
             InstanceStatus::Draining => DRAINING,
@@ -253,8 +260,4 @@ fn localities(service: &Arc<Service>, taken: &mut BTreeSet<SocketAddr>) -> Vec<L
         });
     }
     zones.into_values().collect()
-}
-
-fn extension(type_name: &str, message: &impl Message) -> AnyMessage {
-    AnyMessage { type_url: format!("type.googleapis.com/{type_name}"), value: message.encode_to_vec() }
 }

@@ -9,9 +9,10 @@ use std::sync::Arc;
 use prost::Message;
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::balancer::XdsBalancer;
 use super::built_endpoints::BuiltEndpoints;
 use super::messages::{
-    DeltaDiscoveryRequest, DeltaDiscoveryResponse, DiscoveryRequest, DiscoveryResponse, ErrorDetail, Resource,
+    DeltaDiscoveryRequest, DeltaDiscoveryResponse, DiscoveryRequest, DiscoveryResponse, ErrorDetail, Resource, XdsNode,
 };
 pub use super::resources::ResourceType;
 use super::resources::{ALL_ROUTES, ResourceSource, is_listed_service};
@@ -41,13 +42,14 @@ pub enum XdsProblem {
 #[derive(Default, Debug)]
 pub struct XdsSession {
     built: Arc<BuiltEndpoints>,
+    balancer: XdsBalancer,
     subscriptions: BTreeMap<ResourceType, XdsSubscription>,
 }
 
 impl XdsSession {
     /// A session that shares the endpoints which it builds with other ones.
-    pub(super) fn sharing(built: Arc<BuiltEndpoints>) -> Self {
-        Self { built, subscriptions: BTreeMap::new() }
+    pub(super) fn sharing(built: Arc<BuiltEndpoints>, balancer: XdsBalancer) -> Self {
+        Self { built, balancer, subscriptions: BTreeMap::new() }
     }
 
     /// Applies a request of the client.
@@ -60,6 +62,7 @@ impl XdsSession {
         let kind = kind.ok_or_else(|| XdsProblem::UnknownType(shortened(request.type_url())))?;
         let is_first = !self.subscriptions.contains_key(&kind);
         let subscription = self.subscriptions.entry(kind).or_default();
+        subscription.balancer = self.balancer;
         let rejection = request.apply(subscription, is_first);
         subscription.has_new_names |= is_first;
         if subscription.has_new_names {
@@ -127,6 +130,7 @@ impl XdsSession {
 /// The subscription of a client to one type of resource.
 #[derive(Default, Debug)]
 pub struct XdsSubscription {
+    balancer: XdsBalancer,
     names: BTreeSet<String>,
     /// Whether the client has never named a resource. That stands for the wildcard.
     is_unnamed: bool,
@@ -208,7 +212,7 @@ impl XdsSubscription {
             if source.as_ref().zip(sent.and_then(|sent| sent.source.as_ref())).is_some_and(|(a, b)| a.is_same(b)) {
                 continue;
             }
-            let resource = source.as_ref().map(|source| built.resource(kind, &name, source));
+            let resource = source.as_ref().map(|source| built.resource(kind, &name, source, self.balancer));
             let version = resource.as_ref().map(|any| format!("{:016x}", xxh3_64(&any.value))).unwrap_or_default();
             match resource {
                 _ if sent.is_some_and(|sent| sent.version == version) => {}
@@ -234,6 +238,8 @@ pub trait XdsRequest: Message + Default + 'static {
 
     fn type_url(&self) -> &str;
 
+    fn node(&self) -> Option<&XdsNode>;
+
     /// Changes the subscription. Returns why the client has rejected the last response, if it has.
     fn apply(self, subscription: &mut XdsSubscription, is_first: bool) -> Option<ErrorDetail>;
 
@@ -245,6 +251,10 @@ impl XdsRequest for DiscoveryRequest {
 
     fn type_url(&self) -> &str {
         &self.type_url
+    }
+
+    fn node(&self) -> Option<&XdsNode> {
+        self.node.as_ref()
     }
 
     fn apply(self, subscription: &mut XdsSubscription, is_first: bool) -> Option<ErrorDetail> {
@@ -268,7 +278,8 @@ impl XdsRequest for DiscoveryRequest {
             // Clients take a listener or cluster that is missing from a response to be deleted.
             ResourceType::Listener | ResourceType::Cluster => {
                 let all = subscription.sent.iter();
-                all.filter_map(|(name, sent)| Some(kind.build(name, sent.source.as_ref()?))).collect()
+                all.filter_map(|(name, sent)| Some(kind.build(name, sent.source.as_ref()?, subscription.balancer)))
+                    .collect()
             }
             _ => changes.changed.into_iter().filter_map(|changed| changed.resource).collect(),
         };
@@ -287,6 +298,10 @@ impl XdsRequest for DeltaDiscoveryRequest {
 
     fn type_url(&self) -> &str {
         &self.type_url
+    }
+
+    fn node(&self) -> Option<&XdsNode> {
+        self.node.as_ref()
     }
 
     fn apply(self, subscription: &mut XdsSubscription, is_first: bool) -> Option<ErrorDetail> {
@@ -342,6 +357,7 @@ mod tests {
     fn request(kind: ResourceType, names: &[&str], nonce: &str) -> DiscoveryRequest {
         let resource_names = names.iter().map(ToString::to_string).collect();
         DiscoveryRequest {
+            node: None,
             resource_names,
             type_url: kind.url().into(),
             response_nonce: nonce.into(),

@@ -30,7 +30,8 @@ agent, --join and --bind, it joins the member at 127.0.0.1:7900 if there is one.
 
 The command starts after the member has joined the cluster. Lines on standard error say when an instance becomes \
 unhealthy, and why. The variables TIDINGS_INSTANCE_ID, TIDINGS_INSTANCE_URL and TIDINGS_INSTANCE_TOKEN let the \
-command change its instance with PATCH.
+command change its instance with PATCH. With the same token, it looks services up at TIDINGS_MEMBER_URL. Its gRPC \
+clients can call xds:///SERVICE, unless you have set a bootstrap of your own.
 
 SIGTERM, SIGINT and the signal of --stop-signal start a drain: the other members confirm that they will send no new \
 work, and proxies get time to learn of it (see --drain-delay). Then the command gets the signal. A program \

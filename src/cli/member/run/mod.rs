@@ -73,7 +73,7 @@ pub(crate) async fn run(
         args.node.drain_delay = Duration::ZERO;
     }
     let ids: Vec<Key> = args.node.service.iter().map(|one| instance_id(&one.instance, &args.node.name)).collect();
-    let port = ids.first().and_then(|_| open_port());
+    let port = open_port();
     let prepared = program::prepare(&args.command, ids.first(), port.as_ref());
     #[cfg(target_os = "linux")]
     crate::cli::orphans::collect();
@@ -106,6 +106,7 @@ pub(crate) async fn run(
         serving.spawn(reachability.warn(log_format));
     }
     if let Some(port) = port {
+        let port = port.looking_up_in(args.node.http.datacenter(), agent.fallback.clone());
         serving.spawn(port.serve(agent.services.clone(), ids));
     }
     tell(log_format, &joined(&args.node, &agent.registry));
@@ -153,7 +154,7 @@ async fn register(
 
 /// Most programs never talk to their member, so they run without the port too.
 fn open_port() -> Option<ProgramPort> {
-    ProgramPort::open().inspect_err(|error| tracing::warn!(%error, "the command gets no TIDINGS_INSTANCE_URL")).ok()
+    ProgramPort::open().inspect_err(|error| tracing::warn!(%error, "the command gets no port to its member")).ok()
 }
 
 /// How `tidings run` ends. A failure of the member comes first, then one of the command, then one of the drain.

@@ -11,8 +11,12 @@ use tokio::process::{Child, Command};
 
 use super::tree::ProcessTree;
 
-/// The variables that tell a program of its first instance: its id, its URL, and the token for that URL.
-const INSTANCE_VARIABLES: [&str; 3] = ["TIDINGS_INSTANCE_ID", "TIDINGS_INSTANCE_URL", "TIDINGS_INSTANCE_TOKEN"];
+const MEMBER_URL: &str = "TIDINGS_MEMBER_URL";
+const INSTANCE_ID: &str = "TIDINGS_INSTANCE_ID";
+const INSTANCE_URL: &str = "TIDINGS_INSTANCE_URL";
+const TOKEN: &str = "TIDINGS_INSTANCE_TOKEN";
+#[cfg(feature = "xds")]
+const XDS_BOOTSTRAP: &str = "GRPC_XDS_BOOTSTRAP_CONFIG";
 
 /// A program that is ready to start.
 pub(super) enum PreparedProgram {
@@ -31,7 +35,6 @@ pub(super) struct Program {
 /// Call this before any signal is caught and any limit is raised, so that the program inherits the original ones.
 pub(super) fn prepare(words: &[OsString], first: Option<&Key>, port: Option<&ProgramPort>) -> PreparedProgram {
     let (program, arguments) = words.split_first().expect("clap requires one word");
-    let [id, url, token] = INSTANCE_VARIABLES;
     let complete = |command: std::process::Command| {
         let mut command = Command::from(command);
         // In its own process group, the command does not get the Ctrl-C of the terminal, which would end it before the
@@ -40,12 +43,17 @@ pub(super) fn prepare(words: &[OsString], first: Option<&Key>, port: Option<&Pro
             command.process_group(0);
         }
         // The first hold secrets of the agent, and the others may be those of an outer `tidings run`.
-        for variable in SECRET_VARIABLES.into_iter().chain(INSTANCE_VARIABLES) {
+        for variable in SECRET_VARIABLES.into_iter().chain([MEMBER_URL, INSTANCE_ID, INSTANCE_URL, TOKEN]) {
             command.env_remove(variable);
         }
-        command.envs(first.map(|first| (id, first.as_str())));
-        if let Some((first, port)) = first.zip(port) {
-            command.env(url, port.url_of(first)).env(token, port.token());
+        command.envs(first.map(|first| (INSTANCE_ID, first.as_str())));
+        if let Some(port) = port {
+            command.env(MEMBER_URL, port.url()).env(TOKEN, port.token());
+            command.envs(first.map(|first| (INSTANCE_URL, port.url_of(first))));
+            #[cfg(feature = "xds")]
+            if !has_users_bootstrap() {
+                command.env(XDS_BOOTSTRAP, port.xds_bootstrap());
+            }
         }
         command.args(arguments).kill_on_drop(true);
         command
@@ -55,6 +63,14 @@ pub(super) fn prepare(words: &[OsString], first: Option<&Key>, port: Option<&Pro
         return PreparedProgram::Waiting(child, start);
     }
     PreparedProgram::Unspawned(complete(std::process::Command::new(program)))
+}
+
+/// Whether the user has told gRPC where its xDS server is. A bootstrap of an outer `tidings run` does not count.
+#[cfg(feature = "xds")]
+fn has_users_bootstrap() -> bool {
+    let read = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let is_of_outer_run = |bootstrap: &str| read(TOKEN).is_some_and(|token| bootstrap.contains(&token));
+    read("GRPC_XDS_BOOTSTRAP").is_some() || read(XDS_BOOTSTRAP).is_some_and(|bootstrap| !is_of_outer_run(&bootstrap))
 }
 
 impl PreparedProgram {

@@ -1,6 +1,6 @@
 //! Streams of xDS.
 
-use tidings_agent::http::xds::messages::{RouteConfiguration, XdsCluster};
+use tidings_agent::http::xds::messages::{NodeMetadata, NodeMetadataValue, RouteConfiguration, XdsCluster, XdsNode};
 
 use crate::other_registries::*;
 
@@ -36,6 +36,59 @@ async fn xds_limits_neither_the_time_nor_the_number_of_calls() {
     let cluster = XdsCluster::decode(&*resource(ResourceType::Cluster, "web").await).unwrap();
     assert!(cluster.circuit_breakers.unwrap().thresholds[0].max_requests > Some(1_000_000));
     assert!(cluster.upstream_connection_options.unwrap().tcp_keepalive.is_some());
+}
+
+fn node_with(user_agent: &str, key: &str, value: &str) -> XdsNode {
+    let fields = [(key.to_owned(), NodeMetadataValue { string_value: value.to_owned() })].into();
+    XdsNode { metadata: Some(NodeMetadata { fields }), user_agent_name: user_agent.to_owned() }
+}
+
+async fn web_for<M: Message + Default>(channel: &Channel, kind: ResourceType, node: XdsNode) -> Result<M, Status> {
+    let request = DiscoveryRequest {
+        node: Some(node),
+        type_url: kind.url().into(),
+        resource_names: vec!["web".into()],
+        ..Default::default()
+    };
+    let requests = tokio_stream::once(request).chain(tokio_stream::pending());
+    let mut responses = stream_at::<_, DiscoveryResponse>(channel, "", ADS, requests).await?;
+    Ok(M::decode(&*soon(responses.message()).await?.unwrap().resources[0].value).unwrap())
+}
+
+#[tokio::test]
+async fn only_a_client_that_asks_gets_least_request() {
+    let a = agent("a", &[]).await;
+    let mut registrations = Vec::new();
+    for (port, zone, weight) in [(1, "x", 1), (2, "y", 1), (3, "y", 5)] {
+        let instance = tidings::Instance::new("web", SocketAddr::from(([10, 0, 0, 1], port))).unwrap();
+        registrations.push(a.registry.register(instance.with_zone(zone).with_weight(weight)).await.unwrap());
+    }
+    for (node, policies, weights) in [
+        (XdsNode::default(), (0, false), [1, 6]),
+        (node_with("gRPC Go", "tidings_balancer", "least_request"), (0, true), [2, 5]),
+        (node_with("envoy", "tidings_balancer", "least_request"), (1, false), [1, 6]),
+    ] {
+        let cluster: XdsCluster = web_for(&a.channel, ResourceType::Cluster, node.clone()).await.unwrap();
+        assert_eq!((cluster.lb_policy, cluster.load_balancing_policy.is_some()), policies);
+        let assignment: ClusterLoadAssignment = web_for(&a.channel, ResourceType::Endpoints, node).await.unwrap();
+        let found: Vec<_> = assignment.endpoints.iter().filter_map(|one| one.load_balancing_weight).collect();
+        assert_eq!(found, weights);
+    }
+    let misspelt = node_with("envoy", "tidings_balancer", "least");
+    assert_refused(web_for::<()>(&a.channel, ResourceType::Cluster, misspelt).await, "must be least_request or");
+}
+
+#[tokio::test]
+async fn xds_at_the_port_of_a_program_needs_its_token() {
+    let a = agent("a", &[]).await;
+    let port = tidings_agent::ProgramPort::open().unwrap();
+    let channel = Channel::from_shared(port.url()).unwrap().connect_lazy();
+    let own = node_with("", "tidings_token", port.token());
+    tokio::spawn(port.serve(a.services.clone(), Vec::new()));
+    for stranger in [XdsNode::default(), node_with("", "tidings_token", ""), node_with("", "tidings_token", "wrong")] {
+        assert_refused(web_for::<()>(&channel, ResourceType::Cluster, stranger).await, "TIDINGS_INSTANCE_TOKEN");
+    }
+    assert_eq!(web_for::<XdsCluster>(&channel, ResourceType::Cluster, own).await.unwrap().name, "web");
 }
 
 #[tokio::test]

@@ -191,14 +191,30 @@ def test_a_drain_loses_no_call(site, name):
         assert how == "killed" or result.startswith("0 of")
 
 
-@pytest.mark.parametrize("api_type", ["GRPC", "DELTA_GRPC"])
-def test_envoy_follows_instances(site, envoy, api_type):
+@pytest.mark.parametrize("name", ["xds-python", "xds-node"])
+def test_a_client_under_run_needs_no_bootstrap_and_follows_weights(site, name):
+    agent = site.agent()
+    light, heavy = site.backends(agent, 2, "web")
+    run = f"{site.machine.tidings} run --cluster clients --join 127.0.0.1:{agent.port + GOSSIP_OFFSET} --"
+    caller = site.machine.start("run", *run.split(), *site.commands[name], "watch", "unused:1", "none", "web")
+    sees(caller, light, heavy)
+    words = ["weight", f"web/{heavy}", "60000", "--api", f"127.0.0.1:{agent.port}"]
+    site.machine.run(site.machine.tidings, *words, env={"TIDINGS_HTTP_TOKEN": TOKEN}, seconds=20)
+    until("only the heavy one gets calls", lambda: caller.log().endswith(f"sees 127.0.0.1:{heavy}\n" * 20))
+    assert "rejected" not in caller.log()
+
+
+@pytest.mark.parametrize(("api_type", "balancer"), [("GRPC", ""), ("DELTA_GRPC", ""), ("DELTA_GRPC", "least_request")])
+def test_envoy_follows_instances(site, envoy, api_type, balancer):
     # gRPC starts threads, so it must not be loaded before the process of the test is forked.
     import grpc
 
     agent, port = site.agent(), next(PORTS)
     config = (packages.ROOT / "contrib/envoy.yaml").read_text().replace("DELTA_GRPC", api_type)
     config = config.replace("8500", str(agent.port)).replace("10000", str(port))
+    if balancer:
+        config = config.replace("node: {", f"node: {{ metadata: {{ tidings_balancer: {balancer} }},")
+        assert balancer in config
     site.machine.start("envoy", envoy, "--config-yaml", config, "--disable-hot-restart").wait_for_line(
         "starting workers"
     )
