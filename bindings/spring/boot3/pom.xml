@@ -1,0 +1,10 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>tidings</groupId>
+    <artifactId>tidings-spring</artifactId>
+    <version>0.1.5</version>
+  </parent>
+  <artifactId>tidings-spring-boot3-starter</artifactId>
+</project>

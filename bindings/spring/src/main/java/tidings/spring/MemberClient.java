@@ -1,0 +1,150 @@
+package tidings.spring;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.Executors;
+import javax.net.ssl.SSLException;
+import org.springframework.boot.json.JsonParser;
+import org.springframework.boot.json.JsonParserFactory;
+import org.springframework.boot.json.JsonWriter;
+import org.springframework.core.env.Environment;
+import org.springframework.util.StringUtils;
+
+/** Requests to /v2 of the member of `tidings run`, or else of the machine's agent. */
+final class MemberClient {
+    static final Duration TIMEOUT = Duration.ofSeconds(5);
+    private static final JsonParser JSON = JsonParserFactory.getJsonParser();
+
+    private final HttpClient http = HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .proxy(HttpClient.Builder.NO_PROXY)
+            .executor(Executors.newCachedThreadPool(work -> Threads.daemon("http", work)))
+            .build();
+    private final URI address;
+    private final String token;
+    private final boolean isUnderRun;
+
+    MemberClient(TidingsProperties settings, Environment environment) {
+        String ofRun = environment.getProperty("TIDINGS_MEMBER_URL");
+        isUnderRun = StringUtils.hasText(ofRun);
+        address = parseAddress(isUnderRun ? ofRun : settings.httpAddr().strip());
+        String given = isUnderRun ? environment.getProperty("TIDINGS_INSTANCE_TOKEN") : settings.agentToken();
+        token = given == null ? "" : given.strip();
+        if (!token.matches("[!-~]*")) {
+            throw new IllegalArgumentException("tidings.http-token, or its file, must hold only the token, in ASCII");
+        }
+    }
+
+    /** An answer with another status than 200. */
+    static final class StatusException extends IOException {
+        private static final long serialVersionUID = 1;
+        final int status;
+
+        StatusException(int status, String body) {
+            super("status " + status + ", " + StringUtils.truncate(body.strip(), 500));
+            this.status = status;
+        }
+    }
+
+    boolean isUnderRun() {
+        return isUnderRun;
+    }
+
+    HttpResponse<String> get(String path, Duration timeout) throws IOException {
+        return send("GET", path, null, timeout, HttpResponse.BodyHandlers.ofString());
+    }
+
+    void write(String method, String path, Map<String, ?> body, Duration timeout) throws IOException {
+        json(send(method, path, body, timeout, HttpResponse.BodyHandlers.ofString()));
+    }
+
+    InputStream openStream(String path, Map<String, ?> body) throws IOException {
+        var response = send("POST", path, body, TIMEOUT, HttpResponse.BodyHandlers.ofInputStream());
+        if (response.statusCode() == 200) {
+            return response.body();
+        }
+        try (InputStream error = response.body()) {
+            throw new StatusException(response.statusCode(), new String(error.readAllBytes(), StandardCharsets.UTF_8));
+        }
+    }
+
+    /** What has gone wrong, and what the user can do. */
+    String explain(Exception error) {
+        if (error instanceof StatusException answer) {
+            String remedy = switch (answer.status) {
+                case 401 -> "; set tidings.http-token";
+                case 404 -> "; the starter needs an agent of 0.1.5 or newer";
+                default -> "";
+            };
+            return address + " answers with " + answer.getMessage() + remedy;
+        }
+        if (error instanceof SSLException) {
+            return "TLS to " + address + " fails (" + error + "); the JVM must trust the agent's certificate";
+        }
+        String remedy = isUnderRun ? "" : "; start an agent, such as `tidings dev`, or set tidings.http-addr";
+        return "no member answers at " + address + " (" + error + ")" + remedy;
+    }
+
+    /** Whether the same request would fail again. */
+    static boolean isRefusal(Exception error) {
+        return error instanceof StatusException answer && answer.status < 500;
+    }
+
+    static Map<String, Object> json(HttpResponse<String> response) throws IOException {
+        if (response.statusCode() != 200) {
+            throw new StatusException(response.statusCode(), response.body());
+        }
+        return json(response.body());
+    }
+
+    static Map<String, Object> json(String text) {
+        return JSON.parseMap(text);
+    }
+
+    /** The value at this path of keys; null if there is none. */
+    static Object field(Object json, String... keys) {
+        Object value = json;
+        for (String key : keys) {
+            value = value instanceof Map<?, ?> object ? object.get(key) : null;
+        }
+        return value;
+    }
+
+    static String escape(String text) {
+        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
+    }
+
+    private <T> HttpResponse<T> send(
+            String method, String path, Map<String, ?> body, Duration timeout, HttpResponse.BodyHandler<T> reader)
+            throws IOException {
+        String text = body == null ? "" : JsonWriter.standard().writeToString(body);
+        HttpRequest.Builder request = HttpRequest.newBuilder(address.resolve(path))
+                .timeout(timeout)
+                .method(method, HttpRequest.BodyPublishers.ofString(text));
+        if (!token.isEmpty()) {
+            request.header("Authorization", "Bearer " + token);
+        }
+        try {
+            return http.send(request.build(), reader);
+        } catch (InterruptedException interrupted) {
+            Thread.currentThread().interrupt();
+            throw new IOException(interrupted);
+        }
+    }
+
+    private static URI parseAddress(String text) {
+        if (!text.matches("(https?://)?([A-Za-z0-9.-]+|\\[[0-9A-Fa-f:.]+]):[0-9]{1,5}/?")) {
+            throw new IllegalArgumentException(
+                    "tidings.http-addr must be HOST:PORT or https://HOST:PORT, not \"" + text + "\"");
+        }
+        return URI.create(text.contains("://") ? text : "http://" + text);
+    }
+}

@@ -1,0 +1,50 @@
+package tidings.spring;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.util.StringUtils;
+
+/** The settings of the starter. docs/interfaces/java.md describes them. */
+@ConfigurationProperties("tidings")
+record TidingsProperties(
+        @DefaultValue("127.0.0.1:8500") String httpAddr,
+        String httpToken,
+        String httpTokenFile,
+        String namespace,
+        @DefaultValue("true") boolean register,
+        @DefaultValue Instance instance) {
+
+    boolean describesInstance() {
+        Instance unset = new Instance(null, null, null, null, null, null, instance.drainDelay());
+        return !register || StringUtils.hasText(namespace) || !instance.equals(unset);
+    }
+
+    /** Null if there is none. */
+    String agentToken() {
+        if (!StringUtils.hasText(httpTokenFile)) {
+            return httpToken;
+        }
+        try {
+            return Files.readString(Path.of(httpTokenFile.strip())).replace("\uFEFF", "");
+        } catch (IOException error) {
+            throw new UncheckedIOException("tidings.http-token-file must be a readable file in UTF-8: " + error, error);
+        }
+    }
+
+    /** Spring also binds variables such as TIDINGS_TAGS, which are a member's. So these have a prefix of their own. */
+    record Instance(
+            String host,
+            Integer port,
+            Integer weight,
+            String version,
+            List<String> tags,
+            Map<String, String> meta,
+            @DefaultValue("1500ms") Duration drainDelay) {}
+}

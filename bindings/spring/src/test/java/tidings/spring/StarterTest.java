@@ -1,0 +1,207 @@
+package tidings.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.net.URI;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.ApplicationRunner;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.ReadinessState;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.cloud.client.ServiceInstance;
+import org.springframework.cloud.client.discovery.DiscoveryClient;
+import org.springframework.cloud.client.loadbalancer.LoadBalanced;
+import org.springframework.cloud.client.serviceregistry.ServiceRegistry;
+import org.springframework.cloud.loadbalancer.core.ServiceInstanceListSupplier;
+import org.springframework.cloud.loadbalancer.support.LoadBalancerClientFactory;
+import org.springframework.cloud.openfeign.EnableFeignClients;
+import org.springframework.cloud.openfeign.FeignClient;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.client.RestClient;
+import org.springframework.web.reactive.function.client.WebClient;
+
+/** An application that calls itself by name, at a real member. */
+@ExtendWith(OutputCaptureExtension.class)
+class StarterTest {
+    private final Agent agent = new Agent();
+    private final int port = Agent.freePort();
+    private ConfigurableApplicationContext context;
+    private ApplicationRunner beforeReady = arguments -> {};
+
+    @FeignClient("hello")
+    interface Hello {
+        @GetMapping("/")
+        String hello();
+    }
+
+    @EnableAutoConfiguration
+    @EnableFeignClients(clients = Hello.class)
+    @RestController
+    static class Application {
+        @GetMapping("/")
+        String hello() {
+            return "hello";
+        }
+
+        @Bean
+        @LoadBalanced
+        RestClient.Builder blocking() {
+            return RestClient.builder();
+        }
+
+        @Bean
+        @LoadBalanced
+        WebClient.Builder reactive() {
+            return WebClient.builder();
+        }
+
+        @Bean
+        @ConditionalOnProperty("other-registry")
+        ServiceRegistry<?> eurekaServiceRegistry() {
+            return org.mockito.Mockito.mock(ServiceRegistry.class);
+        }
+    }
+
+    @AfterEach
+    void stop() {
+        if (context != null) {
+            context.close();
+        }
+        agent.kill();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"servlet", "reactive"})
+    void itGetsCallsWhileItIsReadyAndDrainsBeforeItsPortCloses(String type) throws IOException {
+        agent.start();
+        beforeReady = arguments -> agent.waitFor("critical");
+        start("--spring.main.web-application-type=" + type, "--tidings.instance.drain-delay=4s");
+        Agent.eventually(this::callSucceeds);
+        WebClient reactive = context.getBean(WebClient.Builder.class).build();
+        assertThat(reactive.get().uri("http://hello/").retrieve().bodyToMono(String.class).block()).isEqualTo("hello");
+
+        AvailabilityChangeEvent.publish(context, ReadinessState.REFUSING_TRAFFIC);
+        Agent.eventually(() -> instances().isEmpty());
+        assertThatThrownBy(this::callSucceeds).hasMessageContaining("hello");
+        AvailabilityChangeEvent.publish(context, ReadinessState.ACCEPTING_TRAFFIC);
+        Agent.eventually(this::callSucceeds);
+
+        CompletableFuture<Void> closing = CompletableFuture.runAsync(context::close);
+        agent.waitFor("draining");
+        var direct = URI.create("http://127.0.0.1:" + port).toURL();
+        Agent.eventually(() -> "close".equals(direct.openConnection().getHeaderField("Connection")));
+        closing.join();
+        assertThat(agent.status()).isEqualTo("none");
+    }
+
+    @Test
+    void itOutlivesItsAgentButObeysAnOperator(CapturedOutput log) throws IOException {
+        start();
+        assertThat(instances()).isEmpty();
+        assertThat(log).contains("no member answers at http://" + agent.address);
+        agent.start();
+        Agent.eventually(() -> context.getBean(Hello.class).hello().equals("hello"));
+
+        int logged = log.length();
+        agent.kill();
+        Agent.eventually(() -> log.toString().substring(logged).contains("cannot update the instances of hello"));
+        assertThat(callSucceeds()).isTrue();
+        agent.start();
+        agent.waitFor("passing");
+        Agent.eventually(this::callSucceeds);
+
+        agent.command("weight", "hello@127.0.0.1:" + port, "0");
+        Agent.eventually(() -> instances().isEmpty());
+        agent.command("deregister", "hello@127.0.0.1:" + port);
+        Agent.eventually(() -> log.toString().contains("An operator has removed"));
+        assertThat(agent.status()).isEqualTo("none");
+    }
+
+    @Test
+    void anEmptiedAgentTakesTheLastInstancesOnlyAfterAWhile(CapturedOutput log) throws IOException {
+        agent.start();
+        agent.command("register", "name=hello,addr=[::1]:80");
+        start("--spring.main.web-application-type=none");
+        Agent.eventually(() -> instances().get(0).getUri().equals(URI.create("http://[::1]:80")));
+        agent.kill();
+        agent.start();
+        Agent.eventually(() -> log.toString().contains("can update the instances of hello again"));
+        assertThat(instances()).hasSize(1);
+        Agent.eventually(() -> instances().isEmpty());
+    }
+
+    @Test
+    void underRunAnOpenPortIsNotEnough() throws IOException {
+        beforeReady = arguments -> {
+            Agent.eventually(() -> !agent.get("/v2/checks").contains("critical"));
+            assertThat(agent.status()).isEqualTo("critical");
+        };
+        start(agent.run("hello:" + port));
+        Agent.eventually(this::callSucceeds);
+        assertThat(agent.get("/v2/checks")).doesNotContain("connection:");
+    }
+
+    @Test
+    void settingsOfBothApplyAndAnotherRegistryIsNamed(CapturedOutput log) throws IOException {
+        String text = "\"{ü}\", \\ & [";
+        agent.start();
+        start(
+                "--tidings.namespace=a&b c ",
+                "--tidings.instance.meta.note=" + text,
+                "--spring.cloud.loadbalancer.clients.hello.configurations=zone-preference",
+                "--spring.cloud.discovery.client.simple.instances.fixed[0].uri=http://127.0.0.1:" + port,
+                "--other-registry=true");
+        Agent.eventually(this::callSucceeds);
+        assertThat(instances().get(0).getMetadata()).containsEntry("note", text);
+        assertThat(context.getBean(DiscoveryClient.class).getServices()).containsOnly("hello", "fixed");
+        assertThat(call("fixed")).isEqualTo("hello");
+        var balancers = context.getBean(LoadBalancerClientFactory.class);
+        assertThat(balancers.getInstance("hello", ServiceInstanceListSupplier.class)).asString().contains("Zone");
+        assertThat(log).contains("beside that of tidings (eurekaServiceRegistry)");
+    }
+
+    @Test
+    void aWrongAddressStopsTheStart() {
+        assertThatThrownBy(() -> start("--tidings.http-addr=8500")).rootCause().hasMessageContaining("HOST:PORT");
+    }
+
+    private void start(String... arguments) {
+        SpringApplication application = new SpringApplication(Application.class);
+        application.setDefaultProperties(Map.of(
+                "spring.application.name", "hello",
+                "server.address", "127.0.0.1",
+                "server.port", port,
+                "tidings.http-addr", agent.address));
+        application.addInitializers(starting -> starting.getBeanFactory().registerSingleton("runner", beforeReady));
+        context = application.run(arguments);
+    }
+
+    private boolean callSucceeds() {
+        return "hello".equals(call("hello"));
+    }
+
+    private String call(String service) {
+        RestClient client = context.getBean(RestClient.Builder.class).build();
+        return client.get().uri("http://" + service + "/").retrieve().body(String.class);
+    }
+
+    private List<ServiceInstance> instances() {
+        return context.getBean(DiscoveryClient.class).getInstances("hello");
+    }
+}
