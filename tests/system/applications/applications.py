@@ -20,9 +20,15 @@ class Call(NamedTuple):
 
 
 class Application:
-    def __init__(self, stage: Stage, row: Row, host: Host, name: str, *arguments: str) -> None:
+    def __init__(self, stage: Stage, row: Row, host: Host, name: str, *arguments: str, service: str = "") -> None:
         self.name, self.home, self.log = name, stage.home(name), stage.logs / f"{name}.log"
-        self.process = stage.start(host, name, [*row.command(), *arguments], self.is_ready, row.env, row.is_jvm)
+        command = [*row.command(), *arguments]
+        env = dict(row.env)
+        if row.is_under_run:
+            options = f"{service} --cluster shop --bind {host.ip}:0 --join {host.ip}:7900"
+            command = [stage.binary, "run", *options.split(), "--", *command]
+            env["TIDINGS_KEY"] = stage.key
+        self.process = stage.start(host, name, command, self.is_ready, env, row.is_jvm)
         self.ready_s = time.time()
 
     def is_ready(self) -> bool:
@@ -39,7 +45,8 @@ class Provider(Application):
 
     def __init__(self, stage: Stage, row: Row, registry: str, port: int) -> None:
         self.host, self.port = stage.a, port
-        super().__init__(stage, row, stage.a, f"provider-{port}", "provider", registry, str(port))
+        arguments = ["provider", registry, str(port)]
+        super().__init__(stage, row, stage.a, f"provider-{port}", *arguments, service=f"hello:{port}")
 
     def is_ready(self) -> bool:
         return is_listening(self.host, self.port)

@@ -9,6 +9,7 @@ from harness.hosts import Host, inside
 from stage import Stage
 
 PORTS = {"consul": HTTP_PORT, "etcd": HTTP_PORT, "eureka": HTTP_PORT, "nacos": NACOS_PORT, "zookeeper": ZOOKEEPER_PORT}
+PORTS["tidings"] = HTTP_PORT
 
 
 class NoEquivalent(Exception):
@@ -76,7 +77,7 @@ class Tidings(Registry):
     def _start(self, host: Host, has_data: bool) -> None:
         name, other = ("a", self.stage.b) if host is self.stage.a else ("b", self.stage.a)
         words = node_command(self.stage.binary, name, "--cluster", "shop", "--bind", f"{host.ip}:7900")
-        words += ["--http", f"127.0.0.1:{HTTP_PORT}", "--etcd", "--eureka"]
+        words += ["--http", f"127.0.0.1:{HTTP_PORT}", "--etcd", "--eureka", "--xds"]
         words += ["--zookeeper", f"127.0.0.1:{ZOOKEEPER_PORT}", "--nacos", f"127.0.0.1:{NACOS_PORT}"]
         words += ["--data-dir", "data"] if has_data else []
         words += ["--join", f"{other.ip}:7900"] if other in self.agents else []

@@ -46,6 +46,13 @@ class Row:
     needs_its_agent: bool = False
     # The events that the client does not get over by its own design, each with the reason. See results.EVENTS.
     misses: Mapping[str, str] = field(default_factory=dict)
+    # The most calls that an event may lose, without an allowance for chance.
+    lost_max: Mapping[str, int] = field(default_factory=dict)
+    # Whether each application is started with `tidings run`.
+    is_under_run: bool = False
+    # The variables that make a consumer use round robin. With them, the play ends with a provider that hangs because
+    # its folder has the file `hang`.
+    round_robin: Mapping[str, str] | None = None
 
 
 def all_rows() -> dict[str, Row]:

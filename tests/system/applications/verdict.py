@@ -23,13 +23,22 @@ def faults(row: Row) -> list[str]:
     for event, outcome in ours.events.items():
         fault = event_fault(row, event, outcome, original)
         found += [f"{EVENTS[event]}: {fault}"] if fault else []
+    if ours.hang and not is_hang_avoided(ours):
+        found.append(f"a hang loses more than half of what round robin does: {ours.hang}")
     return found
+
+
+def is_hang_avoided(result: Result) -> bool:
+    lost_by_round_robin = result.hang["round-robin"][0]
+    return lost_by_round_robin > 0 and result.hang["own"][0] <= lost_by_round_robin / 2
 
 
 def event_fault(row: Row, event: str, ours: Outcome, control: Result) -> str | None:
     if ours.knows_s is None:
         is_excused = event in row.misses and not gets_over(control, event)
         return None if is_excused else f"the consumer does not know within {row.limit_s} s"
+    if ours.failed > row.lost_max.get(event, ours.failed):
+        return f"{ours.failed} calls have failed, and the limit is {row.lost_max[event]}"
     original = control.events.get(event)
     lost_by_original = original.failed if original else 0
     if event in PLANNED and ours.failed > lost_by_original + chance(row, event):

@@ -42,14 +42,18 @@ class Rollout:
     def reports(self, word):
         return re.findall(rf"^{word} ?(.*)$", self.caller.log(), re.MULTILINE)
 
+    def instances(self):
+        """How many each member has."""
+        return collections.Counter(self.reports("sees")[-1].split())
+
     def members(self):
-        return set(self.reports("sees")[-1].split())
+        return set(self.instances())
 
     @contextlib.contextmanager
     def until_new_instances(self):
-        before = self.members()
+        before = self.instances()
         yield
-        until("the new instances pass", lambda: len(self.members() - before) >= self.row.instances, TIMEOUT_S)
+        until("the new instances pass", lambda: (self.instances() - before).total() >= self.row.instances, TIMEOUT_S)
 
     def start(self, port, **variables):
         self.started += 1
@@ -99,7 +103,7 @@ def stop(server):
     server.stop(signal.SIGTERM, TIMEOUT_S)
     # uvicorn raises the signal again at its end.
     assert server.returncode in (0, -signal.SIGTERM, 128 + signal.SIGTERM)
-    assert not re.search("still open|still in the listen queue|cut off|SIGKILL|Traceback", server.log())
+    assert not re.search("still open|still in the listen queue|cut off|not confirmed|SIGKILL|Traceback", server.log())
 
 
 def replace(rollout, stops, step=1):
@@ -112,6 +116,13 @@ def replace(rollout, stops, step=1):
         server = successor
     rollout.end_calls()
     stop(server)
+
+
+def replace_at_agent(rollout, stops):
+    options = ["--name=agent", "--bind=127.0.0.1:7901", "--http=127.0.0.1:8500"]
+    agent = rollout.machine.start("agent", rollout.machine.tidings, "dev", *options, env=rollout.environment)
+    replace(rollout, stops)
+    stop(agent)
 
 
 def replace_at_same_port(rollout, stops):

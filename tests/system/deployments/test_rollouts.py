@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from applications.java.programs import with_starter
 from deployments import rollout as ways
 from deployments.rollout import HERE, Rollout, processes
 from harness import builds, packages
@@ -48,6 +49,13 @@ RUN = "{tidings} run payments:{port} --drain-delay 0s --drain-timeout 25s --"
 UVICORN = RUN + " uvicorn asgi_app:app --port {port} --timeout-keep-alive 10 --no-access-log"
 NODE = "env SERVER=%s node {here}/server.cjs"
 PM2 = "env SERVER=http pm2 start {here}/server.cjs -i 2 --kill-timeout 45000"
+STARTERS = {boot: with_starter("Deployed", boot) for boot in (3, 4)}
+# With few threads, requests wait for Tomcat.
+TOMCAT = "--server.port={port} --server.tomcat.threads.max=2 --server.tomcat.threads.min-spare=1"
+SPRING = {
+    boot: " ".join([*program.command(), "--spring.application.name=payments", TOMCAT])
+    for boot, program in STARTERS.items()
+}
 
 ROWS = {
     "axum": Row("deployed-service"),
@@ -66,11 +74,16 @@ ROWS = {
     **{f"node-{kind}": Row(NODE % kind, protocol=kind) for kind in ["http2", "net"]},
     "node-cluster": Row(NODE % "cluster", instances=2),
     "node-pm2": Row(PM2, ways.reload_pm2, instances=2),
+    **{f"starter-boot{boot}": Row(command, ways.replace_at_agent) for boot, command in SPRING.items()},
+    "starter-run": Row(f"{RUN} {SPRING[4]}"),
 }
 
 
 @pytest.fixture(scope="module")
 def environment():
+    with packages.only_installer():
+        for program in STARTERS.values():
+            program.build()
     modules = packages.node_modules(*FRAMEWORKS)
     folders = [builds.bindings().parent, Path(builds.example("deployed-service")).parent, modules / ".bin"]
     path = os.pathsep.join([*map(str, folders), os.environ["PATH"]])

@@ -34,7 +34,7 @@ BEHAVIOUR = [
     Step("measure", "tidings scenario measures delay, loss and pauses", needs="ping vde_switch wirefilter"),
     Step("languages", "services in Rust, Python and Node.js call each other through faults", 10, runs_alone=True),
     Step("caches", "caches without a TTL serve nothing stale through ten minutes of faults", 15),
-    Step("rollouts", "rolling deployments of the usual servers lose no request", 10, "npm"),
+    Step("rollouts", "rolling deployments of the usual servers lose no request", 10, "npm javac mvn"),
     Step("runtimes", "the packages on each version, and under uWSGI, Celery, gevent and Jest", 15, "npm cc openssl"),
     Step("guides", "the commands of the guides, with systemd and Podman", 15, runs_alone=True),
     Step("page", "the agent's web page in Chromium", 10, "npm chromium", runs_alone=True),

@@ -168,5 +168,40 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>starter</id>
+      <dependencyManagement>
+        <dependencies>
+          <dependency>
+            <groupId>org.springframework.boot</groupId>
+            <artifactId>spring-boot-dependencies</artifactId>
+            <version>${boot}</version>
+            <type>pom</type>
+            <scope>import</scope>
+          </dependency>
+        </dependencies>
+      </dependencyManagement>
+      <dependencies>
+        <dependency>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>spring-boot-starter-web</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>tidings</groupId>
+          <artifactId>${starter}</artifactId>
+          <version>${tidings}</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>grpc</id>
+      <dependencies>
+        <dependency>
+          <groupId>io.grpc</groupId>
+          <artifactId>grpc-xds</artifactId>
+          <version>${grpc}</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>

@@ -1,5 +1,6 @@
 """Builds the programs for Java from their published packages, and gives the commands that start them."""
 
+import functools
 import hashlib
 import os
 import shutil
@@ -7,10 +8,12 @@ import subprocess
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from xml.etree import ElementTree
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
 BUILT = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve() / "applications/java"
+STARTERS = ROOT / "bindings/spring/pom.xml"
 RESOLVE = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath"
 
 # These only save processor time and memory.
@@ -28,6 +31,9 @@ PARTS = {
     "Nacos": ["demo/Calls.java"],
     "Payments": ["demo/Calls.java"],
     "EurekaServer": [],
+    "Starter": ["demo/Calls.java", "demo/RoundRobin.java"],
+    "Deployed": [],
+    "Xds": ["demo/Calls.java"],
 }
 
 
@@ -50,6 +56,8 @@ class Program:
 
     def build(self) -> None:
         """Does nothing if the last build had the same input. Only this needs the network."""
+        if "starter" in self.versions:
+            install_starters()
         parts = [HERE / name for name in (f"demo/{self.main}.java", *PARTS[self.main])]
         inputs = repr(self).encode() + b"".join(path.read_bytes() for path in (HERE / "pom.xml", *parts))
         stamp = self.folder / hashlib.sha256(inputs).hexdigest()
@@ -84,6 +92,21 @@ class Program:
 def run(*command: str, env: Mapping[str, str] | None = None) -> None:
     """Has a low priority, because other rows may be counting calls."""
     subprocess.run(["nice", "-n", "10", *command], env=env, check=True, timeout=3600)
+
+
+@functools.cache
+def install_starters() -> None:
+    """As the guide says."""
+    run("mvn", "-B", "-q", "-f", str(STARTERS), "install")
+
+
+def with_starter(main: str, boot: int) -> Program:
+    versions = {
+        "boot": {3: LINE_4, 4: LINE_5}[boot]["boot"],
+        "starter": f"tidings-spring-boot{boot}-starter",
+        "tidings": ElementTree.parse(STARTERS).findtext("{*}version", ""),
+    }
+    return Program(f"{main.lower()}-boot{boot}", main, "starter", versions)
 
 
 EUREKA_SERVER = Program("eureka-server", "EurekaServer", "spring,eureka-server", LINE_4)
