@@ -30,6 +30,10 @@ final class InstanceFields {
             LOG.warn("tidings registers nothing: set spring.application.name to the name of the service");
             return Optional.empty();
         }
+        if (!service.matches("[A-Za-z0-9.-]+")) {
+            LOG.warn("Spring's clients cannot call " + service + ", which is no host name; use only letters, digits"
+                    + " and hyphens in spring.application.name");
+        }
         String host = instance.host() == null ? boundHost(environment) : instance.host().strip();
         Map<String, Object> fields = new HashMap<>();
         fields.put("service", service);

@@ -29,18 +29,18 @@ final class MemberClient {
             .executor(Executors.newCachedThreadPool(work -> Threads.daemon("http", work)))
             .build();
     private final URI address;
-    private final String token;
+    private final TidingsProperties settings;
+    private final String tokenOfRun;
     private final boolean isUnderRun;
 
-    MemberClient(TidingsProperties settings, Environment environment) {
+    MemberClient(TidingsProperties settings, Environment environment) throws IOException {
+        this.settings = settings;
         String ofRun = environment.getProperty("TIDINGS_MEMBER_URL");
         isUnderRun = StringUtils.hasText(ofRun);
         address = parseAddress(isUnderRun ? ofRun : settings.httpAddr().strip());
-        String given = isUnderRun ? environment.getProperty("TIDINGS_INSTANCE_TOKEN") : settings.agentToken();
-        token = given == null ? "" : given.strip();
-        if (!token.matches("[!-~]*")) {
-            throw new IllegalArgumentException("tidings.http-token, or its file, must hold only the token, in ASCII");
-        }
+        tokenOfRun = environment.getProperty("TIDINGS_INSTANCE_TOKEN", "");
+        // A token that cannot be read stops the start.
+        token();
     }
 
     /** An answer with another status than 200. */
@@ -80,7 +80,7 @@ final class MemberClient {
     String explain(Exception error) {
         if (error instanceof StatusException answer) {
             String remedy = switch (answer.status) {
-                case 401 -> "; set tidings.http-token";
+                case 401 -> "; check tidings.http-token or .http-token-file; the scope register is enough";
                 case 404 -> "; the starter needs an agent of 0.1.5 or newer";
                 default -> "";
             };
@@ -129,6 +129,7 @@ final class MemberClient {
         HttpRequest.Builder request = HttpRequest.newBuilder(address.resolve(path))
                 .timeout(timeout)
                 .method(method, HttpRequest.BodyPublishers.ofString(text));
+        String token = token();
         if (!token.isEmpty()) {
             request.header("Authorization", "Bearer " + token);
         }
@@ -138,6 +139,10 @@ final class MemberClient {
             Thread.currentThread().interrupt();
             throw new IOException(interrupted);
         }
+    }
+
+    private String token() throws IOException {
+        return isUnderRun ? tokenOfRun : settings.agentToken();
     }
 
     private static URI parseAddress(String text) {

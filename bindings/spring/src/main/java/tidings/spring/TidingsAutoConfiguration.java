@@ -1,5 +1,6 @@
 package tidings.spring;
 
+import java.io.IOException;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
@@ -22,7 +23,7 @@ import org.springframework.web.server.WebFilter;
 @LoadBalancerClients(defaultConfiguration = BalancerConfiguration.class)
 public class TidingsAutoConfiguration {
     @Bean
-    MemberClient tidingsMemberClient(TidingsProperties settings, Environment environment) {
+    MemberClient tidingsMemberClient(TidingsProperties settings, Environment environment) throws IOException {
         return new MemberClient(settings, environment);
     }
 

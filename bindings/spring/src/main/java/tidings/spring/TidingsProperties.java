@@ -1,7 +1,6 @@
 package tidings.spring;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,7 +14,7 @@ import org.springframework.util.StringUtils;
 @ConfigurationProperties("tidings")
 record TidingsProperties(
         @DefaultValue("127.0.0.1:8500") String httpAddr,
-        String httpToken,
+        @DefaultValue("") String httpToken,
         String httpTokenFile,
         String namespace,
         @DefaultValue("true") boolean register,
@@ -26,15 +25,20 @@ record TidingsProperties(
         return !register || StringUtils.hasText(namespace) || !instance.equals(unset);
     }
 
-    /** Null if there is none. */
-    String agentToken() {
-        if (!StringUtils.hasText(httpTokenFile)) {
-            return httpToken;
+    /** Empty if there is none. The file is read each time, so that the token can be replaced. */
+    String agentToken() throws IOException {
+        String token = (StringUtils.hasText(httpTokenFile) ? readTokenFile() : httpToken).strip();
+        if (!token.matches("[!-~]*")) {
+            throw new IOException("tidings.http-token, or its file, must hold only the token, in ASCII");
         }
+        return token;
+    }
+
+    private String readTokenFile() throws IOException {
         try {
             return Files.readString(Path.of(httpTokenFile.strip())).replace("\uFEFF", "");
         } catch (IOException error) {
-            throw new UncheckedIOException("tidings.http-token-file must be a readable file in UTF-8: " + error, error);
+            throw new IOException("tidings.http-token-file must be a readable file in UTF-8: " + error, error);
         }
     }
 

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -32,6 +33,10 @@ final class Agent {
 
     void start() throws IOException {
         launch("node", "--output", "jsonl", "--control", "stdin", "--exit-on-eof");
+    }
+
+    void startWithTokens(Path tokens) throws IOException {
+        launch("node", "--control", "stdin", "--exit-on-eof", "--http-tokens", tokens.toString());
     }
 
     /** Starts `tidings run`, and returns the variables that its program gets, as arguments for Spring. */

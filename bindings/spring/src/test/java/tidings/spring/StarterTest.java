@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.ApplicationRunner;
@@ -174,6 +177,24 @@ class StarterTest {
         var balancers = context.getBean(LoadBalancerClientFactory.class);
         assertThat(balancers.getInstance("hello", ServiceInstanceListSupplier.class)).asString().contains("Zone");
         assertThat(log).contains("beside that of tidings (eurekaServiceRegistry)");
+    }
+
+    @Test
+    void aCorrectedTokenFileNeedsNoRestart(@TempDir Path folder, CapturedOutput log) throws IOException {
+        String token = "0123456789abcdef0123456789abcdef";
+        Path tokens = Files.createTempFile(folder, "tokens", "");
+        agent.startWithTokens(Files.writeString(tokens, token + " register services=hello"));
+        Path own = Files.writeString(folder.resolve("own"), "wrong");
+        start("--tidings.http-token-file=" + own);
+        Agent.eventually(() -> log.toString().contains("check tidings.http-token"));
+        Files.writeString(own, "\uFEFF" + token + "\r\n");
+        Agent.eventually(this::callSucceeds);
+    }
+
+    @Test
+    void theWrongStarterIsNamed() {
+        assertThat(ServiceInstance.class.getPackage().getImplementationTitle()).isEqualTo("Spring Cloud Commons");
+        assertThatThrownBy(() -> TidingsInitializer.checkVersions("4.2.0", "4.3.0")).hasMessageContaining("boot4");
     }
 
     @Test
