@@ -217,6 +217,7 @@ fn a_program_changes_its_instance_with_its_token_and_keeps_its_check() {
         200
     );
     a.wait_for_status("r", "critical");
+    assert!((0..100).any(|_| run.line().ends_with("it has stated the status critical")));
     let instance = a.instance_of("r");
     assert_eq!((&instance["weight"], &instance["meta"]), (&json!(7), &json!({ "load": "3" })));
 

@@ -72,6 +72,9 @@ fn health_line(local: &LocalInstance) -> String {
         InstanceStatus::Passing => "is healthy".to_owned(),
         InstanceStatus::Warning => format!("has a warning{}", reason(local)),
         InstanceStatus::Maintenance(reason) => format!("is in maintenance and gets no calls: {reason}"),
+        _ if local.own_status == InstanceStatus::Critical && reason(local).is_empty() => {
+            "is unhealthy and gets no calls: it has stated the status critical".to_owned()
+        }
         _ => format!("is unhealthy and gets no calls{}", reason(local)),
     };
     format!("{} at {} {health}", instance.service, instance.address)
