@@ -114,8 +114,9 @@ async fn a_limited_token_changes_nothing_about_the_agent_or_the_cluster() {
     let api: Value = serde_json::from_str(&a.answers(200, "GET /v2/openapi.json", &Value::Null)).unwrap();
     let paths = api["paths"].as_object().unwrap().iter();
     // These routes ask for the right to the service or the topic of what they find.
-    let is_for_one_thing =
-        |path: &str| ["/registrations", "/checks", "/answers"].iter().any(|part| path.contains(part));
+    let is_for_one_thing = |path: &str| {
+        ["/registrations", "/connected-registrations", "/checks", "/answers"].iter().any(|part| path.contains(part))
+    };
     for (path, methods) in paths.filter(|(path, _)| !is_for_one_thing(path)) {
         for method in ["put", "post", "delete"].into_iter().filter(|method| methods.get(method).is_some()) {
             a.answers(403, &format!("{} {}", method.to_uppercase(), path.replace(['{', '}'], "")), &json!({}));
