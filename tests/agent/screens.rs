@@ -28,20 +28,15 @@ fn failed_streams(http: &str) -> Vec<String> {
     finding.split_whitespace().filter(|word| word.contains('=')).map(str::to_owned).collect()
 }
 
-/// An agent and one further member. Returns them with the agent's addresses for HTTP and for gossip.
-fn two_members(more: &[&str]) -> ([Process; 2], String, String) {
-    let (a, http) = Process::agent("a", more);
-    let seed = get(&http, "/v2/agent")["member"]["addr"].as_str().expect("an address").to_owned();
-    let (b, _) = Process::node("b", &[more, &["--join", &seed]].concat());
-    ([a, b], http, seed)
-}
-
 #[test]
 fn a_paused_process_is_told_from_an_ended_one_and_doctor_does_not_count_its_own_questions() {
     let dir = tempfile::tempdir().expect("a directory");
     let key = dir.path().join("key").display().to_string();
     assert_eq!(output(&mut tidings(&["keygen", "--output", &key])).0, Some(0));
-    let (_members, http, seed) = two_members(&["--key-file", &key]);
+    // The agent is not the first member. That one fetches all records once others have joined, perhaps from the paused
+    // process, and no counter of the protocol tells of that failure.
+    let (_b, seed) = Process::node("b", &["--key-file", &key]);
+    let (_a, http) = Process::agent("a", &["--key-file", &key, "--join", &seed]);
     let (c, _) = Process::node("c", &["--key-file", &key, "--join", &seed]);
     until_line(&http, &["members"], &["c ", " reachable"]);
     c.signal("STOP");
@@ -77,7 +72,9 @@ fn a_paused_process_is_told_from_an_ended_one_and_doctor_does_not_count_its_own_
 
 #[test]
 fn the_history_does_not_end_with_the_death_of_a_member_that_runs() {
-    let (_members, http, seed) = two_members(&[]);
+    let (_a, http) = Process::agent("a", &[]);
+    let seed = get(&http, "/v2/agent")["member"]["addr"].as_str().expect("an address").to_owned();
+    let _b = Process::node("b", &["--join", &seed]);
     let mut c = Process::node("c", &["--join", &seed]).0;
     for _ in 0..3 {
         let id = get(&http, "/v2/members/c")["member"]["member_id"].take();
