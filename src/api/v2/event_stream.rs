@@ -13,7 +13,6 @@ use serde::Serialize;
 use tokio::sync::{mpsc, watch};
 
 use super::types::FIRST_EVENT_ID;
-use crate::api::state::HttpState;
 use crate::http::counters::HttpCounters;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::listener::Transport;
@@ -171,12 +170,6 @@ impl Drop for EventStreamPlace {
     fn drop(&mut self) {
         self.0.counters.streams_open.fetch_sub(1, Ordering::Relaxed);
     }
-}
-
-/// What the streams of this server need.
-pub(super) fn transport_of(http: &HttpState) -> Transport {
-    let panics = http.registry.seam().panics().clone();
-    Transport { counters: Arc::clone(&http.counters), closing: http.closing.clone(), panics }
 }
 
 /// The lines of an event with this name.

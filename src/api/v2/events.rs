@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 
-use super::event_stream::{self, EventId, EventSource, EventStreamPlace, transport_of};
+use super::event_stream::{self, EventId, EventSource, EventStreamPlace};
 use super::json::{member_told_apart, partition, record};
 use super::types::{EVENT_NAMES, EventJson};
 use crate::api::state::HttpState;
@@ -47,7 +47,7 @@ pub(super) async fn events(
         return Err(ErrorResponse::bad_request(format!("there is no event {wrong:?}; there are {known}")));
     }
     let has_gap = EventId::of_request(&headers)?.is_some();
-    let place = EventStreamPlace::take(transport_of(&http))?;
+    let place = EventStreamPlace::take(http.transport())?;
     let reports = match query.value("service") {
         Some(service) => ReportSource::OneService(http.changes.reports_of(service)),
         None => ReportSource::All(http.registry.events()),

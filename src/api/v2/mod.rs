@@ -125,7 +125,7 @@ impl V2Api {
         Self {
             kept_events: history::KeptEvents::default(),
             earlier_stats: earlier_stats::EarlierStats::default(),
-            open_queries: messaging::OpenQueries::new(http.registry.clone(), event_stream::transport_of(&http)),
+            open_queries: messaging::OpenQueries::new(http.registry.clone(), http.transport()),
             http,
             indexes,
             summaries,

@@ -12,7 +12,7 @@ use super::recent_deliveries::{NextDelivery, RESUMES_WITHIN, RecentDeliveries};
 use super::{LastParameter, author_of, bytes_of};
 use crate::api::state::HttpState;
 use crate::api::v2::V2Api;
-use crate::api::v2::event_stream::{EventId, EventSource, EventStreamPlace, STREAMS_MAX, event_text, transport_of};
+use crate::api::v2::event_stream::{EventId, EventSource, EventStreamPlace, STREAMS_MAX, event_text};
 use crate::api::v2::json::ok;
 use crate::api::v2::types::{DataJson, DataRequestJson, DeliveryJson, TopicJson};
 use crate::api::v2::write::{done, read};
@@ -65,7 +65,7 @@ pub(super) async fn subscribe(
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     let last = EventId::of_request(&headers)?;
-    let place = EventStreamPlace::take(transport_of(&api.http))?;
+    let place = EventStreamPlace::take(api.http.transport())?;
     let topic = Arc::<str>::from(topic);
     let registry = &api.http.registry;
     let mut recent = api.followed_topics.lock();

@@ -8,7 +8,7 @@ use axum::response::Response;
 
 use super::{LastParameter, bytes_of};
 use crate::api::state::HttpState;
-use crate::api::v2::event_stream::{EventSource, EventStreamPlace, event_text, transport_of};
+use crate::api::v2::event_stream::{EventSource, EventStreamPlace, event_text};
 use crate::api::v2::json::ok;
 use crate::api::v2::query::flag;
 use crate::api::v2::types::{
@@ -41,7 +41,7 @@ pub(super) async fn ask(
     let query = tags.iter().fold(query, |query, (key, value)| query.with_tag(key, value));
     let query = members.iter().fold(query, |query, member| query.to_member(member));
     if flag(&parameters, "stream")? {
-        return Ok(EventStreamPlace::take(transport_of(&http))?.respond(AnswerEvents(Some(query.await?))));
+        return Ok(EventStreamPlace::take(http.transport())?.respond(AnswerEvents(Some(query.await?))));
     }
     Ok(ok(&QueryAnswersJson { answers: query.await?.all().await.into_iter().map(answer_json).collect() }))
 }
