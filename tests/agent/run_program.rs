@@ -252,6 +252,10 @@ fn only_a_bootstrap_of_the_user_is_kept() {
     assert_eq!(told(&[(CONFIG, "{}")]), "{}\n");
     assert_eq!(told(&[("GRPC_XDS_BOOTSTRAP", "own.json")]), "");
     assert!(told(&[(CONFIG, "of outer"), ("TIDINGS_INSTANCE_TOKEN", "outer")]).contains("xds_servers"));
+    let for_java = "-Dio.grpc.xds.bootstrapConfig={}";
+    assert_eq!(told(&[("JAVA_OPTS", &format!("-Xmx1g {for_java}"))]), "");
+    let print = format!("echo ${{{CONFIG}-unset}}");
+    assert_eq!(output(&mut run(&["--", "sh", "-c", &print, for_java])).1, "unset\n");
 }
 
 #[test]

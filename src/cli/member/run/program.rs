@@ -17,6 +17,9 @@ const INSTANCE_URL: &str = "TIDINGS_INSTANCE_URL";
 const TOKEN: &str = "TIDINGS_INSTANCE_TOKEN";
 #[cfg(feature = "xds")]
 const XDS_BOOTSTRAP: &str = "GRPC_XDS_BOOTSTRAP_CONFIG";
+/// The option with which Java gets a bootstrap. The variable would outrank it.
+#[cfg(feature = "xds")]
+const JAVA_XDS_BOOTSTRAP: &str = "-Dio.grpc.xds.bootstrapConfig=";
 
 /// A program that is ready to start.
 pub(super) enum PreparedProgram {
@@ -51,7 +54,7 @@ pub(super) fn prepare(words: &[OsString], first: Option<&Key>, port: Option<&Pro
             command.env(MEMBER_URL, port.url()).env(TOKEN, port.token());
             command.envs(first.map(|first| (INSTANCE_URL, port.url_of(first))));
             #[cfg(feature = "xds")]
-            if !has_users_bootstrap() {
+            if !has_users_bootstrap(words) {
                 command.env(XDS_BOOTSTRAP, port.xds_bootstrap());
             }
         }
@@ -67,10 +70,14 @@ pub(super) fn prepare(words: &[OsString], first: Option<&Key>, port: Option<&Pro
 
 /// Whether the user has told gRPC where its xDS server is. A bootstrap of an outer `tidings run` does not count.
 #[cfg(feature = "xds")]
-fn has_users_bootstrap() -> bool {
+fn has_users_bootstrap(words: &[OsString]) -> bool {
     let read = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
     let is_of_outer_run = |bootstrap: &str| read(TOKEN).is_some_and(|token| bootstrap.contains(&token));
-    read("GRPC_XDS_BOOTSTRAP").is_some() || read(XDS_BOOTSTRAP).is_some_and(|bootstrap| !is_of_outer_run(&bootstrap))
+    // Java and its start scripts take options from many variables, such as JAVA_TOOL_OPTIONS and JAVA_OPTS.
+    let mut options = words.iter().cloned().chain(std::env::vars_os().map(|(_, value)| value));
+    read("GRPC_XDS_BOOTSTRAP").is_some()
+        || read(XDS_BOOTSTRAP).is_some_and(|bootstrap| !is_of_outer_run(&bootstrap))
+        || options.any(|text| text.to_string_lossy().contains(JAVA_XDS_BOOTSTRAP))
 }
 
 impl PreparedProgram {
