@@ -86,6 +86,9 @@ final class MemberClient {
             };
             return address + " answers with " + answer.getMessage() + remedy;
         }
+        if (error instanceof TidingsProperties.TokenException) {
+            return error.getMessage();
+        }
         if (error instanceof SSLException) {
             return "TLS to " + address + " fails (" + error + "); the JVM must trust the agent's certificate";
         }

@@ -26,19 +26,28 @@ record TidingsProperties(
     }
 
     /** Empty if there is none. The file is read each time, so that the token can be replaced. */
-    String agentToken() throws IOException {
+    String agentToken() throws TokenException {
         String token = (StringUtils.hasText(httpTokenFile) ? readTokenFile() : httpToken).strip();
         if (!token.matches("[!-~]*")) {
-            throw new IOException("tidings.http-token, or its file, must hold only the token, in ASCII");
+            throw new TokenException("tidings.http-token, or its file, must hold only the token, in ASCII");
         }
         return token;
     }
 
-    private String readTokenFile() throws IOException {
+    private String readTokenFile() throws TokenException {
         try {
             return Files.readString(Path.of(httpTokenFile.strip())).replace("\uFEFF", "");
         } catch (IOException error) {
-            throw new IOException("tidings.http-token-file must be a readable file in UTF-8: " + error, error);
+            throw new TokenException("tidings.http-token-file must be a readable file in UTF-8: " + error);
+        }
+    }
+
+    /** The token cannot be used, so no request was sent. */
+    static final class TokenException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        TokenException(String message) {
+            super(message);
         }
     }
 

@@ -187,6 +187,9 @@ class StarterTest {
         Path own = Files.writeString(folder.resolve("own"), "wrong");
         start("--tidings.http-token-file=" + own);
         Agent.eventually(() -> log.toString().contains("check tidings.http-token"));
+        Files.delete(own);
+        Agent.eventually(() -> log.toString().contains("must be a readable file"));
+        assertThat(log).doesNotContainPattern("no member answers.*must be a readable file");
         Files.writeString(own, "\uFEFF" + token + "\r\n");
         Agent.eventually(this::callSucceeds);
     }
