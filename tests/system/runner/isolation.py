@@ -83,7 +83,15 @@ def run_test(item: pytest.Item, logs: Path, result: Path) -> None:
     logs.parent.chmod(0o1777)
     os.environ[KEPT_LOGS] = str(logs)
     os.environ["TMPDIR"] = tempfile.tempdir = str(logs.parent)
+    catch_ignored_signals()
     result.write_bytes(pickle.dumps(runtestprotocol(item, log=False)))
+
+
+def catch_ignored_signals() -> None:
+    """A background job ignores SIGINT and SIGQUIT, and `nohup` SIGHUP. Children inherit that, but no handler."""
+    for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, lambda *_: None)
 
 
 def in_namespaces(work: Callable[[], None]) -> None:
