@@ -1,6 +1,5 @@
 """Builds the programs for Java from their published packages, and gives the commands that start them."""
 
-import functools
 import hashlib
 import os
 import shutil
@@ -94,10 +93,17 @@ def run(*command: str, env: Mapping[str, str] | None = None) -> None:
     subprocess.run(["nice", "-n", "10", *command], env=env, check=True, timeout=3600)
 
 
-@functools.cache
 def install_starters() -> None:
-    """As the guide says."""
+    """As the guide says. That replaces jars which other tests use, so it is skipped unless a source has changed."""
+    folder = STARTERS.parent
+    sources = sorted([STARTERS, *folder.glob("*/pom.xml"), *folder.glob("src/main/**/*")])
+    digest = hashlib.sha256(b"".join(path.read_bytes() for path in sources if path.is_file())).hexdigest()
+    stamp = BUILT / "starters"
+    if stamp.exists() and stamp.read_text() == digest:
+        return
     run("mvn", "-B", "-q", "-f", str(STARTERS), "install")
+    BUILT.mkdir(parents=True, exist_ok=True)
+    stamp.write_text(digest)
 
 
 def with_starter(main: str, boot: int) -> Program:
