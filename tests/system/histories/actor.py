@@ -59,12 +59,12 @@ class Actor:
 
     def allowed(self):
         """The states that a list may show now."""
-        for crash, bound_at in self.crashes:
+        for crash in self.crashes:
             # An agent that ends at that moment may miss the end of the connection.
             outages = self.timeline.outages_during(crash.start, crash.end + SPREAD_S)
             crash.is_certain &= not any(one.agent is crash.agent and one.kind != "cut" for one in outages)
-            # A skip is a pause of all agents, after which one may close the connection before the client does.
-            crash.is_certain &= not self.timeline.skips_during(bound_at, crash.end + SPREAD_S)
+            # A skip is a pause of all agents, after which one may close the connection itself.
+            crash.is_certain &= not self.timeline.skips_during(crash.start, crash.end + SPREAD_S)
         writes = self.writes + self._forgetting()
         # An absence of minutes outlasts only the removals of leased instances.
         may_forget = self.client.has_lease or (self.plan.absence == "days" and not isinstance(self.client, V2))
@@ -185,13 +185,12 @@ class Actor:
     def _crash(self):
         # A lease of etcd ends with its connection only after two renewals over it.
         is_bound = False
-        bound_at = self.timeline.now()
         with contextlib.suppress(Failed):
             is_bound = self._renew() and self._renew()
         with self._write("crash", self.agent, model.end_of_lease(self.client.version)) as write:
             self.client.crash()
         write.is_certain, self.is_wanted = is_bound, False
-        self.crashes.append((write, bound_at))
+        self.crashes.append(write)
 
     def _keep_registered(self):
         """Acts as a real client: it registers again if the lease is gone, and takes the next agent after an error."""
