@@ -67,13 +67,17 @@ missed=0
 for patch in "$@"; do
     echo "$(basename "$patch" .patch): $(head -n 1 "$patch")"
     git -C "$work/tree" apply "$PWD/$patch"
-    build
-    caught="$(first_failure "$(basename "$patch")")"
+    caught=
+    problem="DOES NOT COMPILE"
+    if build; then
+        caught="$(first_failure "$(basename "$patch")")"
+        problem="NOT CAUGHT by $seeds seeds"
+    fi
     git -C "$work/tree" apply --reverse "$PWD/$patch"
     if [ -n "$caught" ]; then
         echo "  caught: ${caught#FAILED }"
     else
-        echo "  NOT CAUGHT by $seeds seeds"
+        echo "  $problem"
         missed=$((missed + 1))
     fi
 done
