@@ -245,6 +245,18 @@ impl Contacts {
         }
     }
 
+    /// Asks an address at which a member is reported to run. Earlier Hellos were probably lost, so the backoff begins
+    /// again. Hellos stay at least [`TRY_AGAIN_AFTER`] apart, however many reports arrive.
+    pub(crate) fn ask_without_backoff(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
+        match self.pending.get_mut(&addr) {
+            Some(asked) => {
+                asked.tries = 0;
+                asked.next = asked.next.min(now + TRY_AGAIN_AFTER);
+            }
+            None => self.ask_now(addr, now, rng),
+        }
+    }
+
     fn begin_asking(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
         self.begin_at_try(addr, 0, now, rng);
     }
@@ -503,6 +515,26 @@ mod tests {
         let asked = contacts.due(now, &world, &mut rng);
         assert!(contacts.take_answer(addr(2), asked[0].1, now).is_some());
         assert_eq!(contacts.next_wake(&world), Some(now + RETRY_ADDRESS_EVERY));
+    }
+
+    #[test]
+    fn reports_end_the_backoff_but_do_not_cause_a_hello_each() {
+        let mut rng = Xoshiro256PlusPlus::seed_from_u64(1);
+        let mut contacts = Contacts::new(addr(1), Time::ZERO);
+        let world = World { is_alone: false, present: Vec::new() };
+        contacts.ask(addr(2), Time::ZERO, &mut rng);
+        assert_eq!(run(&mut contacts, &world, Duration::from_secs(3)).len(), usize::from(TRIES));
+
+        let mut sent_ms = Vec::new();
+        for ms in 3_000..4_000 {
+            let now = Time::ZERO + Duration::from_millis(ms);
+            contacts.ask_without_backoff(addr(2), now, &mut rng);
+            sent_ms.extend(contacts.due(now, &world, &mut rng).iter().map(|_| ms));
+        }
+        assert_eq!(sent_ms, [3_000, 3_150, 3_300, 3_450, 3_600, 3_750, 3_900]);
+
+        let after_the_last_report = run(&mut contacts, &world, Duration::from_secs(60));
+        assert_eq!(after_the_last_report.len(), usize::from(TRIES));
     }
 
     #[test]

@@ -99,9 +99,12 @@ impl Node {
         if !self.is_vouched_for(&peer) {
             return;
         }
-        let is_doubtful = is_doubtful || self.may_be_replayed(now, &peer);
-        if is_doubtful && self.is_ready() && peer.id != self.config.id && self.roster.get(peer.id).is_none() {
+        let is_unknown = self.is_ready() && peer.id != self.config.id && self.roster.get(peer.id).is_none();
+        if is_unknown && is_doubtful {
             self.contacts.ask(peer.addr, now, &mut self.rng);
+        } else if is_unknown && self.may_be_replayed(now, &peer) {
+            // This member must answer too. It most likely runs, and gets no calls from here until then.
+            self.contacts.ask_without_backoff(peer.addr, now, &mut self.rng);
         } else {
             self.add_reported(now, peer, false, out);
         }
