@@ -23,8 +23,12 @@ const TRIES: u8 = 4;
 /// Time until an address is asked for the second time. It doubles for each further time.
 const TRY_AGAIN_AFTER: Duration = Duration::from_millis(150);
 
-/// If an address did not answer, a further report about it does not cause a new question for this long. A late
-/// answer still counts meanwhile.
+/// Reports restart the backoff of one question for this long. The next question has a new cookie, so an answer that an
+/// attacker has held back cannot show much later that a member still runs.
+const RESTARTS_END_AFTER: Duration = Duration::from_secs(3);
+
+/// If an address did not answer, [`Contacts::ask`] does not ask it again for this long. A late answer still counts
+/// meanwhile.
 const SILENT_ADDRESS_PAUSE: Duration = Duration::from_secs(3);
 
 /// Time until the seeds are tried again while no other member is known. It doubles, up to [`SEEDS_AGAIN_AFTER_MAX`].
@@ -42,6 +46,8 @@ const ENDED_TRY_EVERY: u64 = 10;
 #[derive(Debug)]
 struct PendingHello {
     cookie: u64,
+    /// When the cookie was chosen.
+    since: Time,
     tries: u8,
     next: Time,
     /// When the address was asked, if it was asked once only. After several questions it is unknown to which of them an
@@ -246,9 +252,10 @@ impl Contacts {
     }
 
     /// Asks an address at which a member is reported to run. Earlier Hellos were probably lost, so the backoff begins
-    /// again. Hellos stay at least [`TRY_AGAIN_AFTER`] apart, however many reports arrive.
+    /// again. Unanswered Hellos stay at least [`TRY_AGAIN_AFTER`] apart, however many reports arrive.
     pub(crate) fn ask_without_backoff(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
         match self.pending.get_mut(&addr) {
+            Some(asked) if now.since(asked.since) >= RESTARTS_END_AFTER => {}
             Some(asked) => {
                 asked.tries = 0;
                 asked.next = asked.next.min(now + TRY_AGAIN_AFTER);
@@ -266,7 +273,14 @@ impl Contacts {
             self.limited += 1;
             return;
         }
-        let asked = || PendingHello { cookie: rng.random(), tries, next: now, only_asked_at: None, was_asked: false };
+        let asked = || PendingHello {
+            cookie: rng.random(),
+            since: now,
+            tries,
+            next: now,
+            only_asked_at: None,
+            was_asked: false,
+        };
         self.pending.entry(addr).or_insert_with(asked);
     }
 
@@ -535,6 +549,22 @@ mod tests {
 
         let after_the_last_report = run(&mut contacts, &world, Duration::from_secs(60));
         assert_eq!(after_the_last_report.len(), usize::from(TRIES));
+    }
+
+    #[test]
+    fn reports_do_not_keep_a_cookie_valid() {
+        let mut rng = Xoshiro256PlusPlus::seed_from_u64(1);
+        let mut contacts = Contacts::new(addr(1), Time::ZERO);
+        let world = World { is_alone: false, present: Vec::new() };
+        let mut cookies = Vec::new();
+        let mut now = Time::ZERO;
+        for ms in 0..9_000 {
+            now = Time::ZERO + Duration::from_millis(ms);
+            contacts.ask_without_backoff(addr(2), now, &mut rng);
+            cookies.extend(contacts.due(now, &world, &mut rng).iter().map(|(_, cookie)| *cookie));
+        }
+        assert_eq!(contacts.take_answer(addr(2), cookies[0], now), None);
+        assert!(contacts.take_answer(addr(2), cookies.pop().unwrap(), now).is_some());
     }
 
     #[test]

@@ -100,13 +100,14 @@ impl Node {
             return;
         }
         let is_unknown = self.is_ready() && peer.id != self.config.id && self.roster.get(peer.id).is_none();
-        if is_unknown && is_doubtful {
-            self.contacts.ask(peer.addr, now, &mut self.rng);
-        } else if is_unknown && self.may_be_replayed(now, &peer) {
-            // This member must answer too. It most likely runs, and gets no calls from here until then.
-            self.contacts.ask_without_backoff(peer.addr, now, &mut self.rng);
-        } else {
+        let must_answer = is_unknown && (is_doubtful || self.may_be_replayed(now, &peer));
+        if !must_answer {
             self.add_reported(now, peer, false, out);
+        } else if is_doubtful || self.roster.has_tombstone(peer.id, peer.generation) {
+            self.contacts.ask(peer.addr, now, &mut self.rng);
+        } else {
+            // Nothing suggests that it has ended, and it gets no calls from here until it answers.
+            self.contacts.ask_without_backoff(peer.addr, now, &mut self.rng);
         }
     }
 
