@@ -23,7 +23,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} members suspect a partition of the cluster"
-          description: "So many members were lost at once that a partition is likelier than crashes. No member is evicted meanwhile."
+          description: "So many members were lost at once that a partition is likelier than crashes. They are not declared down for now."
       - alert: TidingsViewsDiffer
         expr: max by (job) (tidings_cluster_size) != min by (job) (tidings_cluster_size)
         for: 5m

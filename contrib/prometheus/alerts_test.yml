@@ -109,7 +109,7 @@ tests:
           - exp_labels: {severity: critical, job: tidings}
             exp_annotations:
               summary: "2 members suspect a partition of the cluster"
-              description: "So many members were lost at once that a partition is likelier than crashes. No member is evicted meanwhile."
+              description: "So many members were lost at once that a partition is likelier than crashes. They are not declared down for now."
       - eval_time: 6m
         alertname: TidingsMembersUnreachable
         exp_alerts:

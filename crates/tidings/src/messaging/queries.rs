@@ -65,7 +65,8 @@ pub struct MemberAnswer {
 }
 
 impl Query {
-    /// Asks only the members that have an instance of this service, whatever its health.
+    /// Asks only the members that have an instance of this service, whatever its health. Instances count as in a
+    /// lookup of the same registry, so by default only those without a namespace and a group.
     pub fn to_service(mut self, service: &str) -> Self {
         self.service = Some(service.to_owned());
         self

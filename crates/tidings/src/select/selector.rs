@@ -184,7 +184,8 @@ impl Selector {
     }
 
     /// Uses another region while this one has no healthy instance of the service; see [`LookupScope::failover`]. The
-    /// region is chosen first, by all instances in the namespace and group. The rest of the selector applies there.
+    /// region is chosen by all instances in the namespace and group. If the rest of the selector accepts none there,
+    /// the first region in which it accepts one is used.
     #[must_use]
     pub fn failover(mut self) -> Self {
         self.scope = Some(self.scope.unwrap_or_default().failover());

@@ -61,8 +61,8 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
     /// Owns keys only while the member reaches more than half of `workers`, including itself. So at most one side of a
     /// partition keeps working. Without a majority no job runs, so this makes sense from three workers on.
     ///
-    /// A worker is a member with an instance that the selector accepts, healthy or not. If the member meets more
-    /// workers than stated, it logs a warning, and needs a majority of those.
+    /// A worker is a member with an instance that the selector accepts, healthy or not, but not with weight 0. If the
+    /// member meets more workers than stated, it logs a warning, and needs a majority of those.
     ///
     /// A worker counts for 2.5 s after its last message, so a minority gives up its keys within 3 s. For this, the
     /// member probes each other worker about once a second, while [`next`](Self::next) is awaited.
