@@ -37,7 +37,8 @@ pub(super) fn of_services(answer: &ServicesJson) -> ClusterNotices {
     }
 }
 
-fn name(row: &ServiceSummaryJson) -> String {
+/// The service of this row, as arguments for `tidings get`.
+pub(super) fn name(row: &ServiceSummaryJson) -> String {
     service_arguments(&row.service, row.namespace.as_deref(), row.group.as_deref())
 }
 

@@ -14,14 +14,18 @@ use crate::v2::{AddressMismatchesJson, InstanceJson, MemberJson, ServiceSummaryJ
 
 pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson) {
     let names = |is_meant: &dyn Fn(&ServiceSummaryJson) -> bool| -> Vec<String> {
-        let rows = services.services.iter().filter(|row| is_meant(row));
-        rows.map(|row| service_arguments(&row.service, row.namespace.as_deref(), row.group.as_deref())).collect()
+        services.services.iter().filter(|row| is_meant(row)).map(situation::name).collect()
+    };
+    // `explain` covers all namespaces and groups, and has no flags for them.
+    let explain = |name: &str| {
+        let row = services.services.iter().find(|row| situation::name(row) == name);
+        format!("tidings explain {}", row.map_or(name, |row| &row.service))
     };
     let last_resorts = situation::of_services(services).last_resorts;
     let unhealthy = names(&|row| row.healthy == 0 && row.called.unwrap_or(0) == 0);
     let kept = names(&|row| row.kept.is_some() && row.healthy > 0);
     if let Some(first) = last_resorts.first() {
-        let next = format!("these calls fail if the instances are gone; tidings explain {first}");
+        let next = format!("these calls fail if the instances are gone; {}", explain(first));
         let found = ClusterNotices { last_resorts: last_resorts.clone(), ..ClusterNotices::default() }.lines().concat();
         report.say(Grade::Wrong, "services", found, next);
     }
@@ -39,7 +43,7 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
     }
     if let Some(first) = dead.first() {
         let found = format!("without a healthy instance: {}", named(&dead));
-        let next = format!("tidings get {first}; where it is registered, tidings registrations says why");
+        let next = format!("tidings get {first}; {} says why", explain(first));
         report.say(Grade::Wrong, "services", found, next);
     }
     if dead.is_empty() && kept.is_empty() && last_resorts.is_empty() && gone(services).next().is_none() {

@@ -79,6 +79,22 @@ fn members_of_older_releases_are_named_with_their_release() {
     assert!(look(&[b]).1.contains("all run 0.1.2"));
 }
 
+// The advice is a command to paste, and `explain` refuses `--namespace`.
+#[test]
+fn a_service_without_a_healthy_instance_is_explained_by_its_name_alone() {
+    let advice = |called: usize| {
+        let web = json!({
+            "service": "web", "namespace": "test", "instances": 2, "healthy": 0, "called": called,
+            "tags": [], "versions": [],
+        });
+        let mut report = DoctorReport::default();
+        about_services(&mut report, &typed(json!({ "stale": false, "services": [web] })));
+        text(&report.findings[0], "/next")
+    };
+    assert_eq!(advice(0), "tidings get web --namespace test; tidings explain web says why");
+    assert_eq!(advice(2), "these calls fail if the instances are gone; tidings explain web");
+}
+
 #[test]
 fn a_suspected_partition_is_reported() {
     let partition = json!({ "lost": 3, "kept": 2, "lost_names": [], "kept_names": [], "zones": {} });
