@@ -22,7 +22,7 @@ FRAMEWORKS = ["express@5.3.0", "fastify@5.12.10", "pm2@7.0.4", *NESTJS]
 REGISTERING = """
 from tidings.gunicorn import registering
 when_ready = registering("payments", check="/")
-keepalive = 10
+keepalive = 75
 """
 WITH_MEMBER = """
 def post_worker_init(worker):
@@ -46,7 +46,7 @@ WORKERS = {
 }
 # Without its delay for proxies, which would hide a fault.
 RUN = "{tidings} run payments:{port} --drain-delay 0s --drain-timeout 25s --"
-UVICORN = RUN + " uvicorn asgi_app:app --port {port} --timeout-keep-alive 10 --no-access-log"
+UVICORN = RUN + " uvicorn asgi_app:app --port {port} --timeout-keep-alive 75 --no-access-log"
 NODE = "env SERVER=%s node {here}/server.cjs"
 PM2 = "env SERVER=http pm2 start {here}/server.cjs -i 2 --kill-timeout 45000"
 STARTERS = {boot: with_starter("Deployed", boot) for boot in (3, 4)}
