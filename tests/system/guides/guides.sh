@@ -259,6 +259,16 @@ systemd-run --quiet --unit=files $(block three-machines 'Run a program')"
 on 3 "until_true 'tidings get files | grep 10.0.0.1:8000 | grep passing'"
 on 1 "systemctl stop files"
 
+step "operate.md: a reload"
+# The unit logs at the level info, but only by default.
+on 1 "
+journalctl --unit tidings | grep ' INFO ' >/dev/null
+echo 'log_level = \"debug\"' >>/etc/tidings/tidings.toml
+systemctl reload tidings
+until_true 'journalctl --unit tidings | grep \"changed: log_level\"'
+sed -i /^log_level/d /etc/tidings/tidings.toml
+systemctl reload tidings"
+
 step "upgrade.md"
 on 1 'while [ ! -e /shared/upgraded ]; do tidings get web --check; sleep 0.05; done' &
 caller=$!
