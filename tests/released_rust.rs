@@ -1,8 +1,8 @@
 //! Rust programs that were written against the agent of a release still compile, and all Cargo features exist.
 //!
-//! A compile error in `releases/COMMIT/rust/` means that a change breaks such programs. Undo the change, or keep the
-//! old name in the crate's `compat` module. Never edit those files. The library and the simulator each have a test of
-//! this name for their own part.
+//! A compile error in `releases/COMMIT/rust/` or `releases/earlier/` means that a change breaks such programs. Undo the
+//! change, or keep the old name in the crate's `compat` module. Never edit those files. The library and the simulator
+//! each have a test of this name for their own part.
 
 #[path = "releases/frozen_rust.rs"]
 mod frozen_rust;
@@ -14,14 +14,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use frozen_rust::{assert_each_release_is_included, include_releases, release_folders};
+use frozen_rust::{assert_each_check_is_included, include_releases, release_folders};
 use serde_json::Value;
 
 include_releases! {
-    release_f32790b = "releases/f32790b/rust/tidings_agent.rs",
-    release_d5a7355 = "releases/d5a7355/rust/tidings_agent.rs",
-    release_d28bbb6 = "releases/d28bbb6/rust/tidings_agent.rs",
-    release_bd0cbe0 = "releases/bd0cbe0/rust/tidings_agent.rs",
+    newest = "releases/9a10eb2/rust/tidings_agent.rs",
+    earlier = "releases/earlier/tidings_agent.rs",
 }
 
 fn releases() -> PathBuf {
@@ -30,7 +28,7 @@ fn releases() -> PathBuf {
 
 #[test]
 fn the_rust_of_every_release_is_compiled() {
-    assert_each_release_is_included(&releases(), INCLUDED, "tidings_agent.rs");
+    assert_each_check_is_included(&releases(), INCLUDED, "tidings_agent");
 }
 
 #[test]

@@ -9,16 +9,13 @@ mod type_checks;
 
 use std::path::Path;
 
-use frozen_rust::{assert_each_release_is_included, include_releases};
+use frozen_rust::{assert_each_check_is_included, include_releases};
 use tidings_sim::replay::ReplayEnd;
 use tidings_sim::report_log::ReportAccuracy;
 
 include_releases! {
-    release_948440e = "../../tests/releases/948440e/rust/tidings_sim.rs",
-    release_f32790b = "../../tests/releases/f32790b/rust/tidings_sim.rs",
-    release_d5a7355 = "../../tests/releases/d5a7355/rust/tidings_sim.rs",
-    release_d28bbb6 = "../../tests/releases/d28bbb6/rust/tidings_sim.rs",
-    release_bd0cbe0 = "../../tests/releases/bd0cbe0/rust/tidings_sim.rs",
+    newest = "../../tests/releases/9a10eb2/rust/tidings_sim.rs",
+    earlier = "../../tests/releases/earlier/tidings_sim.rs",
 }
 
 // Variants of 0.1.0 that are constants today. The frozen checks match references, so they leave these out.
@@ -28,5 +25,5 @@ const _: (ReplayEnd, ReportAccuracy) = (ReplayEnd::Asked, ReportAccuracy::Across
 #[test]
 fn the_rust_of_every_release_is_compiled() {
     let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/releases");
-    assert_each_release_is_included(&releases, INCLUDED, "tidings_sim.rs");
+    assert_each_check_is_included(&releases, INCLUDED, "tidings_sim");
 }

@@ -18,16 +18,19 @@ use crate::handover::handover;
 use crate::release::{Facts, Program, Release, files_below};
 use crate::signed_data::signed_data;
 use crate::support::blocking::{block_on, eventually};
+use crate::support::cluster;
 use crate::support::files::root;
 use crate::support::members::soon;
+use crate::support::process::ANY_PORT;
 use crate::tokens::token_decisions;
 
 #[test]
 fn what_each_release_stored_opens_whole() {
-    for release in Release::all(root()) {
+    Release::check_each(root(), |release| {
         let copy = release.copy();
         let tidings = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings")), dir: copy.path() };
         let mut found = saved_views(&release.dir);
+        found.extend(leave_saved_cluster(&tidings));
         // What the first start has written must open too.
         let (first, second) = (restored(&tidings, &release), restored(&tidings, &release));
         found.extend(first.intersection(&second).cloned());
@@ -45,7 +48,7 @@ fn what_each_release_stored_opens_whole() {
         }
         found.extend(configs(&tidings));
         release.require("data.txt", Program::Agent, &found);
-    }
+    });
 }
 
 fn saved_views(dir: &Path) -> Facts {
@@ -56,6 +59,24 @@ fn saved_views(dir: &Path) -> Facts {
         for one in view.reader().services().iter().flat_map(|service| service.all()) {
             found.insert(format!("views: {name} {} {} {}", one.member.name, one.instance.id, one.instance.address));
         }
+    }
+    found
+}
+
+/// The cluster that each data directory belongs to, by the error for another name. Then this deletes the file
+/// `cluster`, as the manual says for a new name, because the members run in the cluster of the test.
+fn leave_saved_cluster(tidings: &CommandLine<'_>) -> Facts {
+    let mut found = Facts::new();
+    for name in MEMBERS {
+        let file = tidings.dir.join(name).join("cluster");
+        if !file.exists() {
+            continue;
+        }
+        let member = format!("--name {name} --cluster {} --bind {ANY_PORT} --data-dir {name}", cluster());
+        let refusal = tidings.run(&format!("tidings node {member} --control stdin --exit-on-eof")).errors;
+        let saved = captured(r#"belongs to the cluster "(\w+)""#, &refusal);
+        found.extend(saved.iter().map(|saved| format!("cluster: {name} {saved}")));
+        fs::remove_file(file).expect("it is in the copy");
     }
     found
 }

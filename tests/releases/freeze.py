@@ -31,6 +31,7 @@ PROGRAMS = ["tidings", "tidings-sim"]
 # What people write, and not the programs. It is taken over from the release before, and NEXT is laid over it.
 WRITTEN = ["plan.json", "config", "scenarios", "tokens", "policy.toml", "fields.j2", "reason.j2"]
 NEXT = HERE / "next"
+SPRING_TEST = Path("src/test/java/tidings/spring/ReleasedApiTest.java")
 
 GOLDEN = {
     "public-names.txt": "tests/public-names.txt",
@@ -161,12 +162,13 @@ def write_as_nacos_client(member: Member) -> None:
 
 
 def send_messages(member: Member) -> None:
-    """The recording then has the commands and the datagrams of wire version 3."""
+    """The recording then has the commands and the datagrams of wire versions 3 and 4."""
     member.must("PUT", "/v2/values/load", {"data": "0.7"})
     member.must("PUT", "/v2/values/removed", {"data": "1"})
     member.must("DELETE", "/v2/values/removed")
     member.must("POST", "/v2/messages/cache/invalidate", {"data": "user:17"})
     member.must("POST", "/v2/queries/load", {"data": "now"})
+    member.must("POST", "/v2/queries/load", {"data": "now", "members": ["alpha", "beta"]})
 
 
 def store_data(tidings: Path, options: dict[str, str]) -> None:
@@ -218,8 +220,8 @@ def write_lists(commit: str, programs: Path) -> None:
     for path in lists:
         path.touch()
     environment = {**os.environ, "FREEZE_RELEASE": commit, "FREEZE_PROGRAMS": str(programs)}
-    for target in (["--test", "releases"], ["-p", "tidings-core", "-p", "tidings-sim", "--test", "simulator"]):
-        tests = ["cargo", "test", "--locked", *target, "each_release", "--", "--test-threads", "1"]
+    for command, target in [("test", "releases"), ("test-sim", "simulator")]:
+        tests = ["cargo", command, "--locked", "--test", target, "each_release", "--", "--test-threads", "1"]
         subprocess.run(tests, cwd=ROOT, env=environment, check=True)
     for path in lists:
         path.write_text("".join(sorted(set(path.read_text().splitlines(keepends=True)))))
@@ -233,6 +235,15 @@ def write_from_sources(commit: str) -> None:
         subprocess.run(rust_api, env={**os.environ, "CARGO_TARGET_DIR": str(RELEASES_TARGET)}, check=True)
         freeze_declarations(sources / "bindings/node", HERE / commit / "node")
         (HERE / commit / "python.txt").write_text(python_api(sources / "bindings/python"))
+        write_spring_api(sources / "bindings/spring", HERE / commit / "spring")
+
+
+def write_spring_api(starters: Path, out: Path) -> None:
+    """Lets today's test write down what it finds in the starters of the release."""
+    shutil.copy(ROOT / "bindings/spring" / SPRING_TEST, starters / SPRING_TEST)
+    out.mkdir()
+    maven = ["mvn", "--batch-mode", "--quiet", "-Pchecks", "test", f"-Dtest={SPRING_TEST.stem}"]
+    subprocess.run(maven, cwd=starters, env={**os.environ, "FREEZE_INTO": str(out)}, check=True)
 
 
 def python_api(package: Path) -> str:
@@ -277,7 +288,7 @@ def freeze(revision: str) -> None:
     with (HERE / "checksums.txt").open("a") as checksums:
         checksums.write(f"{commit} {checksum(folder)}\n")
     shutil.rmtree(NEXT, ignore_errors=True)
-    print(f"{folder} is written; run cargo test, and commit the result")
+    print(f"{folder} is written; README.md has the remaining steps")
 
 
 if __name__ == "__main__":

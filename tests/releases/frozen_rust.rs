@@ -1,5 +1,6 @@
-//! Includes the frozen Rust of the releases in a test, and checks that none of it is missing.
+//! Includes the frozen Rust of the releases in a test, and checks that none of it is missing or compiled twice.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -26,27 +27,105 @@ macro_rules! include_releases {
 }
 pub(crate) use include_releases;
 
-/// The folder of each release, below `releases`. Its name is a commit.
+/// With this variable, the tests write the files in `earlier` instead of comparing them.
+const UPDATE: &str = "UPDATE_RELEASES";
+
+/// The folder of each release below `releases`, the oldest first.
 pub(crate) fn release_folders(releases: &Path) -> Vec<PathBuf> {
-    let is_commit = |name: &str| name.len() >= 7 && name.chars().all(|c| c.is_ascii_hexdigit());
-    let entries = fs::read_dir(releases).expect("tests/releases exists").map(|entry| entry.expect("it can be read"));
-    let folders: Vec<PathBuf> =
-        entries.filter(|entry| entry.file_name().to_str().is_some_and(is_commit)).map(|entry| entry.path()).collect();
-    assert!(!folders.is_empty(), "there is no release in {}", releases.display());
-    folders
+    let listed = read(&releases.join("checksums.txt"));
+    listed.lines().filter_map(|line| line.split(' ').next()).map(|commit| releases.join(commit)).collect()
 }
 
-/// Fails unless `included` has `part` of each release that has it. That is a file or a folder in `COMMIT/rust`.
+/// Fails unless `included` has the checks of all releases for a library. They are in two files: that of the newest
+/// release, and one in `earlier` with the checks that only earlier releases have.
 #[track_caller]
-pub(crate) fn assert_each_release_is_included(releases: &Path, included: &[&str], part: &str) {
-    let files_of = |path: PathBuf| match fs::read_dir(&path) {
-        Ok(entries) => entries.map(|entry| entry.expect("it can be read").path()).collect(),
-        Err(_) => vec![path],
-    };
-    let parts = release_folders(releases).into_iter().map(|folder| folder.join("rust").join(part));
-    let files: Vec<PathBuf> = parts.filter(|path| path.exists()).flat_map(files_of).collect();
-    assert!(!files.is_empty(), "no release has rust/{part}");
-    let endings = files.iter().map(|file| file.strip_prefix(releases).expect("it is below"));
-    let missing: Vec<_> = endings.filter(|file| !included.iter().any(|path| Path::new(path).ends_with(file))).collect();
-    assert!(missing.is_empty(), "add these files of tests/releases to `include_releases!` in this test: {missing:#?}");
+pub(crate) fn assert_each_check_is_included(releases: &Path, included: &[&str], library: &str) {
+    let name = format!("{library}.rs");
+    let mut files: Vec<PathBuf> = release_folders(releases).iter().map(|it| it.join("rust").join(&name)).collect();
+    files.retain(|file| file.exists());
+    let newest = files.pop().expect("a release has this library");
+    let earlier = releases.join("earlier").join(&name);
+    let expected = checks_beyond(&newest, &files);
+    if std::env::var_os(UPDATE).is_some() {
+        fs::write(&earlier, &expected).expect("it can be written");
+    }
+    assert!(read(&earlier) == expected, "{earlier:?} is outdated; run this test with {UPDATE}=1 to write it");
+    for file in [newest, earlier] {
+        assert!(is_included(releases, included, &file), "add {file:?} to `include_releases!` in this test");
+    }
+}
+
+/// Fails unless `included` has each program of each release. Of equal programs it must have only the first.
+#[allow(dead_code, reason = "only the library has programs")]
+#[track_caller]
+pub(crate) fn assert_each_program_is_included(releases: &Path, included: &[&str]) {
+    let mut seen = BTreeSet::new();
+    for folder in release_folders(releases) {
+        for entry in fs::read_dir(folder.join("rust/programs")).expect("each release has programs") {
+            let file = entry.expect("it can be read").path();
+            let is_new = seen.insert(read(&file));
+            let remedy = if is_new { "add it to" } else { "an earlier release has the same, so remove it from" };
+            assert!(is_included(releases, included, &file) == is_new, "{file:?}: {remedy} `include_releases!`");
+        }
+    }
+}
+
+fn is_included(releases: &Path, included: &[&str], file: &Path) -> bool {
+    let ending = file.strip_prefix(releases).expect("it is below");
+    included.iter().any(|path| Path::new(path).ends_with(ending))
+}
+
+/// One line of what `rust_api.py` writes.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum FrozenCheck {
+    Use(String),
+    /// The signature is that of the function around it. A check that is all in a `where` clause has no text.
+    Statement {
+        signature: String,
+        text: String,
+    },
+}
+
+/// A module with the checks of `others` that `newest` does not have.
+fn checks_beyond(newest: &Path, others: &[PathBuf]) -> String {
+    let mut seen: BTreeSet<FrozenCheck> = checks_in(newest).into_iter().collect();
+    let mut module =
+        "// Written by tests/releases/frozen_rust.rs. Do not edit.\nuse crate::type_checks::*;\n".to_owned();
+    for (number, check) in
+        others.iter().flat_map(|file| checks_in(file)).filter(|it| seen.insert(it.clone())).enumerate()
+    {
+        module += &match check {
+            FrozenCheck::Use(line) => format!("{line}\n"),
+            FrozenCheck::Statement { signature, text } => {
+                let keyword = if text.contains(".await") { "async fn" } else { "fn" };
+                format!("{keyword} c{number}{signature} {{ {text} }}\n")
+            }
+        };
+    }
+    module
+}
+
+fn checks_in(file: &Path) -> Vec<FrozenCheck> {
+    let mut checks = Vec::new();
+    let mut signature = String::new();
+    for line in read(file).lines().filter(|line| !line.starts_with("//") && *line != "}") {
+        if line.starts_with("use ") {
+            checks.push(FrozenCheck::Use(line.to_owned()));
+            continue;
+        }
+        let mut text = line;
+        if let Some(function) = line.trim_start_matches("async ").strip_prefix("fn c") {
+            let (head, rest) = function.split_once(" {").expect("a function has a body");
+            signature = head.trim_start_matches(|c: char| c.is_ascii_digit()).to_owned();
+            // The statements of a longer function follow in the next lines.
+            let Some(body) = rest.strip_suffix('}') else { continue };
+            text = body.trim();
+        }
+        checks.push(FrozenCheck::Statement { signature: signature.clone(), text: text.to_owned() });
+    }
+    checks
+}
+
+fn read(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_else(|error| panic!("cannot read {path:?}: {error}"))
 }

@@ -14,7 +14,10 @@ from signed_data import IDENTITIES, text_of
 ZETA = Endpoint("zeta", port_offset=4)
 ETA = Endpoint("eta", port_offset=5)
 THETA = Endpoint("theta", port_offset=6)
-ENTRIES = ["/services/handed/1", "outside/ext-2"]
+# Iota stops during its maintenance, and so its entry stays in that maintenance.
+IOTA = Endpoint("iota", port_offset=8)
+IN_MAINTENANCE = "/services/maintained/2"
+ENTRIES = ["/services/handed/1", "outside/ext-2", IN_MAINTENANCE]
 VIEW = "theta/view.jsonl"
 # Together they exceed the 16 KiB above which a saved view is appended to.
 LARGE_INSTANCES = 18
@@ -30,19 +33,25 @@ def store_handover(tidings: Path, options: dict[str, str]) -> None:
     zeta = start(ZETA, "")
     eta = start(ETA, f"--data-dir eta --join {zeta.gossip}")
     theta = start(THETA, f"--data-dir theta --join {zeta.gossip}")
+    iota = start(IOTA, f"--join {zeta.gossip}")
     register_entries(zeta)
+    etcd.put(IOTA, IN_MAINTENANCE, "127.0.0.1:7022")
+    iota.must("PUT", "/v2/maintenance", {"reason": "retired"})
     append_to_view(zeta)
     # After a later revocation, the saved view shows only members whose certificate is in view-identities.jsonl.
     run(tidings, "revoke", IDENTITIES["stolen"], "--identity", "identities/ann", "--api", zeta.http)
     until("theta has saved the revocation", lambda: "stolen" in text_of("theta/rules.jsonl"))
     until("theta has saved the entries", lambda: all(it in text_of("theta/statements.jsonl") for it in ENTRIES))
+    until("theta has saved the maintenance", lambda: "holder_maintenance" in text_of("theta/statements.jsonl"))
     theta.kill()
     zeta.stop()
+    iota.stop()
     until("eta has taken the entries on", lambda: all(it in text_of("eta/services.jsonl") for it in ENTRIES))
+    until("eta has saved the maintenance", lambda: "inherited_maintenance" in text_of("eta/services.jsonl"))
     eta.kill()
     if not has_appended_changes():
         sys.exit(f"FAILED: {VIEW} has no appended changes; was it compacted?")
-    for member in (zeta, eta, theta):
+    for member in (zeta, eta, theta, iota):
         member.log.unlink()
 
 

@@ -54,6 +54,16 @@ impl Release {
         all
     }
 
+    /// Runs `check` for all releases side by side. A panic names the release, as its thread.
+    pub(crate) fn check_each(root: &Path, check: fn(Self)) {
+        std::thread::scope(|threads| {
+            for release in Self::all(root) {
+                let thread = std::thread::Builder::new().name(release.commit.clone());
+                thread.spawn_scoped(threads, move || check(release)).expect("a thread starts");
+            }
+        });
+    }
+
     /// The program to run: the one that was `built` for the test, or the release's own while it is being frozen.
     pub(crate) fn program(&self, built: &str) -> PathBuf {
         if !self.is_being_frozen() {

@@ -54,6 +54,9 @@ fn restored(tidings: &CommandLine<'_>, release: &Release) -> Facts {
     eventually("the view is complete", || gamma.get("/health")["health"] == "true");
     found.extend(block_on(etcd_keys(&gamma)).iter().map(|key| format!("signed {key}")));
     found.insert(format!("withheld: gamma {}", gamma.get("/v2/stats")["stats"]["agent_withheld"]));
+    for entry in list(&gamma.get("/v2/withheld")["withheld"]) {
+        found.insert(format!("withheld: gamma {} {} of {}", text(&entry["id"]), entry["reason"], entry["holder"]));
+    }
     found
 }
 

@@ -22,7 +22,7 @@ const DEPEND_ON_TIMING: [&str; 4] =
 
 #[test]
 fn the_names_of_each_release_still_work() {
-    for release in Release::all(root()) {
+    Release::check_each(root(), |release| {
         let copy = release.copy();
         let tidings = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings")), dir: copy.path() };
         let has_region = release.plan["members"]["abroad"].is_string();
@@ -46,7 +46,7 @@ fn the_names_of_each_release_still_work() {
         }
         found.retain(|fact| !DEPEND_ON_TIMING.iter().any(|field| fact.contains(field)));
         release.require("surface.txt", Program::Agent, &found);
-    }
+    });
 }
 
 /// The names that only an agent with an identity has. Its authority is new, because the frozen one is for another

@@ -8,48 +8,37 @@ mod type_checks;
 
 use std::path::Path;
 
-use frozen_rust::{assert_each_release_is_included, include_releases};
+use frozen_rust::{assert_each_check_is_included, assert_each_program_is_included, include_releases};
 use tidings::registry::ForgetRefusal;
 use tidings::select::chain::When;
 
 include_releases! {
-    library_948440e = "../../../tests/releases/948440e/rust/tidings.rs",
+    newest = "../../../tests/releases/9a10eb2/rust/tidings.rs",
+    earlier = "../../../tests/releases/earlier/tidings.rs",
     axum_948440e = "../../../tests/releases/948440e/rust/programs/axum.rs",
     call_948440e = "../../../tests/releases/948440e/rust/programs/call.rs",
     embed_948440e = "../../../tests/releases/948440e/rust/programs/embed.rs",
     readme_948440e = "../../../tests/releases/948440e/rust/programs/readme.rs",
     tonic_948440e = "../../../tests/releases/948440e/rust/programs/tonic.rs",
-    library_f32790b = "../../../tests/releases/f32790b/rust/tidings.rs",
     axum_f32790b = "../../../tests/releases/f32790b/rust/programs/axum.rs",
     call_f32790b = "../../../tests/releases/f32790b/rust/programs/call.rs",
     embed_f32790b = "../../../tests/releases/f32790b/rust/programs/embed.rs",
     readme_f32790b = "../../../tests/releases/f32790b/rust/programs/readme.rs",
     tonic_f32790b = "../../../tests/releases/f32790b/rust/programs/tonic.rs",
-    library_d5a7355 = "../../../tests/releases/d5a7355/rust/tidings.rs",
-    axum_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/axum.rs",
-    call_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/call.rs",
-    embed_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/embed.rs",
     readme_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/readme.rs",
-    tonic_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/tonic.rs",
-    library_d28bbb6 = "../../../tests/releases/d28bbb6/rust/tidings.rs",
     axum_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/axum.rs",
     call_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/call.rs",
     embed_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/embed.rs",
     readme_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/readme.rs",
     tonic_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/tonic.rs",
-    library_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/tidings.rs",
-    axum_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/axum.rs",
     cache_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/cache.rs",
-    call_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/call.rs",
-    embed_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/embed.rs",
     languages_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/languages-service.rs",
-    readme_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/readme.rs",
-    tonic_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/tonic.rs",
+    cache_9a10eb2 = "../../../tests/releases/9a10eb2/rust/programs/cache.rs",
+    deployed_9a10eb2 = "../../../tests/releases/9a10eb2/rust/programs/deployed-service.rs",
     [only_compiled]
     "../../../tests/releases/f32790b/rust/programs/shop.rs",
     "../../../tests/releases/d5a7355/rust/programs/shop.rs",
     "../../../tests/releases/d28bbb6/rust/programs/shop.rs",
-    "../../../tests/releases/bd0cbe0/rust/programs/shop.rs",
 }
 
 // Variants of 0.1.0 that are constants today. The frozen checks match references, so they leave these out.
@@ -59,6 +48,6 @@ const _: (When, ForgetRefusal) = (When::Nobody, ForgetRefusal::Ourselves);
 #[test]
 fn the_rust_of_every_release_is_compiled() {
     let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/releases");
-    assert_each_release_is_included(&releases, INCLUDED, "tidings.rs");
-    assert_each_release_is_included(&releases, INCLUDED, "programs");
+    assert_each_check_is_included(&releases, INCLUDED, "tidings");
+    assert_each_program_is_included(&releases, INCLUDED);
 }

@@ -13,13 +13,13 @@ use command_line::{CommandLine, captured};
 use release::{Facts, Program, Release, files_below};
 use serde_json::Value;
 
-fn releases() -> Vec<Release> {
-    Release::all(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
+fn root() -> &'static Path {
+    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
 }
 
 #[test]
 fn what_each_release_stored_opens() {
-    for release in releases() {
+    Release::check_each(root(), |release| {
         let copy = release.copy();
         let sim = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings-sim")), dir: copy.path() };
         let mut found = Facts::new();
@@ -42,12 +42,12 @@ fn what_each_release_stored_opens() {
             found.insert("recordings: member.rec".to_owned());
         }
         release.require("data.txt", Program::Simulator, &found);
-    }
+    });
 }
 
 #[test]
 fn the_names_of_each_release_still_work() {
-    for release in releases() {
+    Release::check_each(root(), |release| {
         let copy = release.copy();
         let sim = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings-sim")), dir: copy.path() };
         let mut found = sim.names("tidings-sim", &release.frozen("surface.txt", Program::Simulator));
@@ -59,5 +59,5 @@ fn the_names_of_each_release_still_work() {
         let result: Value = serde_json::from_slice(&result).expect("JSON");
         found.extend(result["figures"].as_object().expect("an object").keys().map(|name| format!("simulator: {name}")));
         release.require("surface.txt", Program::Simulator, &found);
-    }
+    });
 }

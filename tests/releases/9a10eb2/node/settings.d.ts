@@ -1,0 +1,37 @@
+export interface Settings {
+    cluster?: string;
+    name?: string;
+    bind?: string;
+    advertise?: string;
+    zone?: string;
+    tags?: Record<string, string> | readonly string[] | string;
+    join?: readonly string[] | string;
+    joinPolicy?: string;
+    joinTimeout?: number | string;
+    failover?: readonly string[] | string;
+    key?: string;
+    keyFile?: string;
+    allowReadableKeyFile?: boolean | string;
+    insecure?: boolean | string;
+    acceptPlaintext?: string;
+    tlsCa?: string;
+    tlsCert?: string;
+    tlsKey?: string;
+    identity?: string;
+    identityMode?: string;
+    identityOperators?: readonly string[] | string;
+    allowDefaultPolicy?: boolean | string;
+    dataDir?: string;
+    profile?: string;
+    detectWithin?: number | string;
+    tuning?: Record<string, string> | readonly string[] | string;
+    canaryEvery?: number | string;
+    neighbourConnections?: boolean | string;
+    remoteChanges?: boolean | string;
+    drainDelay?: number | string;
+    instanceBudget?: number | string;
+    record?: string;
+    recordMaxBytes?: number | string;
+    [setting: string]: string | number | boolean | readonly string[] | Record<string, string> | undefined;
+}
+export declare function generateKey(): string;
