@@ -4,7 +4,7 @@
   <parent>
     <groupId>tidings</groupId>
     <artifactId>tidings-spring</artifactId>
-    <version>0.1.5</version>
+    <version>0.1.6</version>
   </parent>
   <artifactId>tidings-spring-boot3-starter</artifactId>
 </project>

@@ -104,13 +104,13 @@ mkdir "$work/shared"
 # The files of contrib/release.sh, with the command under test.
 dist="$work/shared/dist"
 mkdir "$dist"
-install "$tidings" "$dist/tidings-0.1.5-x86_64-linux"
+install "$tidings" "$dist/tidings-0.1.6-x86_64-linux"
 install -D "$tidings" "$work/package/usr/bin/tidings"
 install -D -m 644 -t "$work/package/usr/lib/systemd/system" contrib/systemd/*.service
 install -D -t "$work/package/DEBIAN" contrib/debian/*
-printf '%s\n' "Package: tidings" "Version: 0.1.5" "Architecture: all" "Maintainer: none" "Description: a test" \
+printf '%s\n' "Package: tidings" "Version: 0.1.6" "Architecture: all" "Maintainer: none" "Description: a test" \
     >"$work/package/DEBIAN/control"
-dpkg-deb --root-owner-group -Znone --build "$work/package" "$dist/tidings_0.1.5_amd64.deb" >/dev/null
+dpkg-deb --root-owner-group -Znone --build "$work/package" "$dist/tidings_0.1.6_amd64.deb" >/dev/null
 ip link add bridge0 type bridge
 ip link set bridge0 up
 declare -A leader
@@ -393,7 +393,7 @@ chown 65532:65532 "$work/image/data/var/lib/tidings"
 tar --create --dereference --absolute-names --transform "s,$work/image/tidings,/usr/bin/tidings," \
     --transform "s,$work/image/data,," "$work/image/data" "$work/image/tidings" \
     $(libraries_of "$tidings") |
-    podman import --change 'ENTRYPOINT ["/usr/bin/tidings"]' --change 'USER 65532' - tidings:0.1.5
+    podman import --change 'ENTRYPOINT ["/usr/bin/tidings"]' --change 'USER 65532' - tidings:0.1.6
 tar --create --dereference --absolute-names /usr/bin/python3 /usr/lib/python3.* \
     $(libraries_of /usr/bin/python3 "$tidings") |
     podman import - python:3-slim
@@ -412,7 +412,7 @@ if finds_web; then echo "FAILED: web is still there" >&2; exit 1; fi
 docker rm --force agent >/dev/null
 docker volume rm tidings >/dev/null
 mkdir dist
-docker save --quiet --output dist/tidings-0.1.5-image.tar tidings:0.1.5
+docker save --quiet --output dist/tidings-0.1.6-image.tar tidings:0.1.6
 eval "$(block install 'Container image')" >/dev/null &
 for _ in $(seq 100); do "$tidings" members >/dev/null 2>&1 && break; sleep 0.2; done
 "$tidings" members
