@@ -1,4 +1,6 @@
 //! Finds the commit that `tidings --version` prints. The variable `TIDINGS_COMMIT` names it instead, if it is set.
+//!
+//! A debug build names no commit, because each commit would then compile the program and its tests again.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,9 +9,15 @@ use std::process::Command;
 const DIGITS: usize = 12;
 
 fn main() {
-    println!("cargo::rerun-if-env-changed=TIDINGS_COMMIT");
-    let commit = std::env::var("TIDINGS_COMMIT").ok().or_else(commit_of_checkout).or_else(commit_of_package);
+    println!("cargo::rerun-if-changed=build.rs");
+    let is_debug = std::env::var("PROFILE").is_ok_and(|profile| profile == "debug");
+    let commit = if is_debug { Some("unknown (debug build)".to_owned()) } else { commit() };
     println!("cargo::rustc-env=TIDINGS_BUILT_FROM={}", commit.as_deref().unwrap_or("unknown"));
+}
+
+pub(crate) fn commit() -> Option<String> {
+    println!("cargo::rerun-if-env-changed=TIDINGS_COMMIT");
+    std::env::var("TIDINGS_COMMIT").ok().or_else(commit_of_checkout).or_else(commit_of_package)
 }
 
 fn commit_of_checkout() -> Option<String> {

@@ -20,15 +20,8 @@ export CARGO_TARGET_DIR="${PLANTED_TARGET_DIR:-$work/target}"
 mkdir "$work/tree"
 git ls-files -z -- . ':!sim/planted' | xargs -0 cp --parents -t "$work/tree"
 
-# The workspace's profile is made for one build. Here each patch needs another, which should reuse most of the last.
-incremental=()
-for package in tidings-core tidings-sim; do
-    incremental+=(--config "profile.dev.package.$package.incremental=true")
-    incremental+=(--config "profile.dev.package.$package.codegen-units=256")
-done
-
 build() {
-    (cd "$work/tree" && cargo build --locked --quiet -p tidings-sim "${incremental[@]}")
+    (cd "$work/tree" && cargo build --locked --quiet --profile sim -p tidings-sim)
 }
 
 # Tries the seeds in batches, so that a bug that fails early takes little time. Prints the first line of the failure.
@@ -45,7 +38,7 @@ first_failure() {
     fi
     for ((from = 1; from <= seeds; from += batch)); do
         last=$((from + batch - 1))
-        if ! said="$("$CARGO_TARGET_DIR/debug/tidings-sim" "${trial[@]}" --from "$from" --seeds "$batch" 2>/dev/null)"; then
+        if ! said="$("$CARGO_TARGET_DIR/sim/tidings-sim" "${trial[@]}" --from "$from" --seeds "$batch" 2>/dev/null)"; then
             grep -m 1 -o 'FAILED.*' <<<"$said" || echo "FAILED within seeds $from to $last"
             return
         fi

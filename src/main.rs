@@ -1,16 +1,10 @@
-//! The `tidings` command: runs the command line and returns its exit code.
-
-#[cfg(target_os = "linux")]
-mod bound_child;
-mod cli;
+//! The `tidings` command. It holds what changes without a change of the code, so that little is compiled again then.
 
 use std::process::ExitCode;
 
+use tidings_agent_cli::Embedded;
+
 fn main() -> ExitCode {
-    let words: Vec<_> = std::env::args_os().collect();
-    #[cfg(target_os = "linux")]
-    if let Some(failure) = bound_child::become_program(&words) {
-        return failure;
-    }
-    cli::run(&words).into()
+    let embedded = Embedded { commit: env!("TIDINGS_BUILT_FROM"), limits: include_str!("../docs/reference/limits.md") };
+    tidings_agent_cli::main(embedded)
 }

@@ -4,8 +4,6 @@ import { copyFileSync, mkdirSync, rmSync } from "node:fs";
 
 const profile = process.env.CARGO_PROFILE ?? "release";
 const command = ["build", "--locked", "--profile", profile, "--message-format", "json-render-diagnostics"];
-// The workspace optimises the core for its simulations, which takes minutes.
-command.push("--config", "profile.dev.package.tidings-core.opt-level=0");
 const stdio = ["ignore", "pipe", "inherit"];
 const options = { cwd: import.meta.dirname, encoding: "utf8", maxBuffer: 1 << 28, stdio };
 const reports = execFileSync("cargo", command, options).trim().split("\n").map((line) => JSON.parse(line));

@@ -19,7 +19,7 @@ This page has every command of `tidings-sim` with its options, as their help des
 tidings-sim run half-split --nodes 20
 ```
 
-<!-- Generated: UPDATE_DOCS=1 cargo test -p tidings-sim reference -->
+<!-- Generated: UPDATE_DOCS=1 cargo test-sim reference -->
 ";
 
 #[test]

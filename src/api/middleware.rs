@@ -13,11 +13,11 @@ use axum::response::{IntoResponse as _, Response};
 use super::state::HttpState;
 use super::write_routes::{checks_limited_tokens, run_write};
 use super::{Api, Style, ui};
-use crate::connections::ClientOrigin;
-use crate::http::auth::TokenScope;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::{QueryError, QueryString};
-use crate::services::requester::Requester;
+use tidings_agent_base::connections::ClientOrigin;
+use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::{QueryError, QueryString};
+use tidings_agent_base::services::requester::Requester;
 
 /// A port with its APIs.
 #[derive(Clone)]

@@ -23,15 +23,15 @@ use super::v2::json::{local_instance, ok};
 use super::v2::messaging::OpenQueries;
 use super::v2::patch;
 use super::v2::types::{OneRegistrationJson, RegistrationsJson};
-use crate::connections::{ClientConnections, ClientOrigin, max_connections};
-use crate::fallback::Fallback;
-use crate::http::auth::Tokens;
-use crate::http::config::HttpServerConfig;
-use crate::http::error_response::{ErrorResponse, method_not_allowed};
-use crate::http::listener::{ConnectionHandler, PortProtocol, Transport, listen};
-use crate::http::query::QueryString;
-use crate::http::request_json::RequestJson;
-use crate::services::{LocalInstance, LocalServices};
+use tidings_agent_base::connections::{ClientConnections, ClientOrigin, max_connections};
+use tidings_agent_base::fallback::Fallback;
+use tidings_agent_base::http::auth::Tokens;
+use tidings_agent_base::http::config::HttpServerConfig;
+use tidings_agent_base::http::error_response::{ErrorResponse, method_not_allowed};
+use tidings_agent_base::http::listener::{ConnectionHandler, PortProtocol, Transport, listen};
+use tidings_agent_base::http::query::QueryString;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::{LocalInstance, LocalServices};
 use tidings_core::records::Key;
 
 /// The most connections at once. A further one replaces an idle one. Each blocking query needs its own.
@@ -69,7 +69,8 @@ impl ProgramPort {
         let secret = data_encoding::HEXLOWER.encode(&random.expose());
         let tokens = Tokens::parse(&format!("{secret} write")).map_err(io::Error::other)?;
         let addr = listener.local_addr()?;
-        let lookups = HttpServerConfig { tokens: Some(tokens.clone()), ..HttpServerConfig::new(addr, "") };
+        let mut lookups = HttpServerConfig::new(addr, "");
+        lookups.tokens = Some(tokens.clone());
         Ok(Self { listener, addr, secret, tokens, lookups })
     }
 

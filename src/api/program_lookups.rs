@@ -12,7 +12,7 @@ use hyper_util::service::TowerToHyperService;
 
 use super::state::HttpState;
 use super::v2;
-use crate::http::error_response::{ErrorResponse, method_not_allowed};
+use tidings_agent_base::http::error_response::{ErrorResponse, method_not_allowed};
 
 pub(super) struct ProgramLookups(LazyLock<Router, Box<dyn FnOnce() -> Router + Send>>);
 

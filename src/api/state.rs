@@ -9,27 +9,27 @@ use axum::http::StatusCode;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
-use crate::catalog::changes::{ChangedServices, Changes};
-use crate::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
-use crate::catalog::index_updater::ChangeIndexUpdater;
-use crate::catalog::outages::ServiceOutages;
-use crate::connections::{CONNECTIONS_MAX, ClientConnections, max_connections, until_early_answer};
-use crate::dns::DnsCountersHandle;
-use crate::fallback::Fallback;
-use crate::http::auth::{TokenAccess, TokenScope};
-use crate::http::config::{HttpServerConfig, OptionalApis, ReloadableConfig};
-use crate::http::counters::{GaugeGuard, HttpCounters, HttpStats};
-use crate::http::error_response::ErrorResponse;
-use crate::http::listener::Transport;
-use crate::http::query::BlockingQuery;
-use crate::services::LocalServices;
-#[cfg(any(feature = "zookeeper", feature = "nacos"))]
-use crate::services::dubbo_mapping::DubboMapping;
-use crate::services::owner::Asker;
-use crate::sources::{ExportedServices, SourceCounters};
 use tidings::driver::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings::trust::expiry::CertificateEnd;
+use tidings_agent_base::catalog::changes::{ChangedServices, Changes};
+use tidings_agent_base::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
+use tidings_agent_base::catalog::index_updater::ChangeIndexUpdater;
+use tidings_agent_base::catalog::outages::ServiceOutages;
+use tidings_agent_base::connections::{CONNECTIONS_MAX, ClientConnections, max_connections, until_early_answer};
+use tidings_agent_base::dns::DnsCountersHandle;
+use tidings_agent_base::fallback::Fallback;
+use tidings_agent_base::http::auth::{TokenAccess, TokenScope};
+use tidings_agent_base::http::config::{HttpServerConfig, OptionalApis, ReloadableConfig};
+use tidings_agent_base::http::counters::{GaugeGuard, HttpCounters, HttpStats};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::listener::Transport;
+use tidings_agent_base::http::query::BlockingQuery;
+use tidings_agent_base::services::LocalServices;
+#[cfg(any(feature = "zookeeper", feature = "nacos"))]
+use tidings_agent_base::services::dubbo_mapping::DubboMapping;
+use tidings_agent_base::services::owner::Asker;
+use tidings_agent_base::sources::{ExportedServices, SourceCounters};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Status, ViewReader};
 
@@ -114,7 +114,7 @@ impl HttpState {
     pub(crate) fn note_dropped_definition(&self) {
         if self.counters.dubbo_definitions_dropped.fetch_add(1, std::sync::atomic::Ordering::Relaxed) == 0 {
             let text = "Dubbo's definitions of services are accepted and not stored; only its console reads them";
-            tracing::info!(target: crate::http::config::HTTP_LOG, "{text}");
+            tracing::info!(target: tidings_agent_base::http::config::HTTP_LOG, "{text}");
         }
     }
 
@@ -271,14 +271,13 @@ impl HttpState {
 
     /// The counters of the HTTP server, with the numbers that other parts keep.
     pub(crate) fn stats(&self) -> HttpStats {
-        HttpStats {
-            connections_open: self.connections.open(),
-            connections_evicted: self.connections.evicted(),
-            polls_ended_early: self.connections.answered_early(),
-            member_certificate_end: self.registry.seam().certificate_end().map_or(0, CertificateEnd::unix_seconds),
-            log_lines_dropped: crate::log::lines_dropped(),
-            ..self.counters.read()
-        }
+        let mut stats = self.counters.read();
+        stats.connections_open = self.connections.open();
+        stats.connections_evicted = self.connections.evicted();
+        stats.polls_ended_early = self.connections.answered_early();
+        stats.member_certificate_end = self.registry.seam().certificate_end().map_or(0, CertificateEnd::unix_seconds);
+        stats.log_lines_dropped = tidings_client::log::lines_dropped();
+        stats
     }
 
     pub(crate) fn transport(&self) -> Transport {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::http::config::HTTP_LOG;
+use tidings_agent_base::http::config::HTTP_LOG;
 
 /// Maximum number of warnings in [`WARNING_PERIOD`]. Within that time, none is repeated.
 pub(super) const WARNINGS_MAX: usize = 100;

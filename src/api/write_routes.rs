@@ -5,12 +5,12 @@ use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::Response;
 
-use crate::services::requester::Requester;
 use tidings::Registry;
 use tidings::driver::operator::NotedChange;
+use tidings_agent_base::services::requester::Requester;
 
-/// The routes that write only through [`crate::services`], which checks and notes each change. The routes that this
-/// file does not list refuse the writes of a token for single services.
+/// The routes that write only through [`tidings_agent_base::services`], which checks and notes each change. The
+/// routes that this file does not list refuse the writes of a token for single services.
 const INSTANCE_ROUTES: [&str; 20] = [
     "/v2/connected-registrations",
     "/v2/registrations",

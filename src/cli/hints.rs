@@ -57,7 +57,7 @@ mod tests {
     use clap::CommandFactory as _;
 
     use super::*;
-    use crate::cli::Cli;
+    use crate::Cli;
 
     #[test]
     fn hints_name_commands_that_exist_for_those_that_do_not() {

@@ -10,6 +10,8 @@ use tidings::host::command::awaited_children;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
+use crate::CLI_LOG;
+
 /// The pause while the next zombie is a child that its own task is about to collect.
 const RETRY_AFTER: Duration = Duration::from_millis(20);
 
@@ -22,7 +24,7 @@ pub(super) fn collect() {
     let _ = rustix::process::set_child_subreaper(Some(rustix::process::getpid()));
     let mut ended = match signal(SignalKind::child()) {
         Ok(ended) => ended,
-        Err(error) => return tracing::warn!(%error, "orphaned processes cannot be collected"),
+        Err(error) => return tracing::warn!(target: CLI_LOG, %error, "orphaned processes cannot be collected"),
     };
     tokio::spawn(async move {
         loop {

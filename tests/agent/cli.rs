@@ -31,16 +31,25 @@ impl Process {
     }
 }
 
+#[allow(dead_code, reason = "only cargo runs its `main`")]
+#[path = "../../build.rs"]
+mod build_script;
+
 #[test]
-fn the_version_names_the_release_and_the_commit_of_the_checkout() {
+fn the_version_names_the_release_and_what_the_build_script_has_found() {
     let (_, version, _) = output(&mut tidings(&["--version"]));
-    assert!(version.starts_with(concat!("tidings ", env!("CARGO_PKG_VERSION"), "\n")), "{version}");
+    let expected = concat!("tidings ", env!("CARGO_PKG_VERSION"), "\ncommit: ", env!("TIDINGS_BUILT_FROM"), "\n");
+    assert!(version.starts_with(expected), "{version}");
+}
+
+#[test]
+fn an_optimised_build_names_the_commit_of_the_checkout() {
     let mut git = std::process::Command::new("git");
     let head = git.args(["--git-dir=.git", "rev-parse", "--short=12", "HEAD"]).output();
     // An archive of the sources has no commit.
     let head = head.ok().filter(|head| head.status.success()).map(|head| String::from_utf8(head.stdout).expect("text"));
-    let commit = option_env!("TIDINGS_COMMIT").or(head.as_deref().map(str::trim)).unwrap_or("unknown");
-    assert!(version.contains(&format!("\ncommit: {commit}\n")), "{version}");
+    let expected = std::env::var("TIDINGS_COMMIT").ok().or(head.map(|head| head.trim().to_owned()));
+    assert_eq!(build_script::commit(), expected);
 }
 
 #[test]

@@ -98,9 +98,9 @@ const COMPAT_CALLERS: &[&str] = &[
     "crates/tidings/src/driver/effect_runner.rs",
     "crates/tidings/src/store/saved_view.rs",
     // Copies of shared instances at old agents.
-    "src/services/owner.rs",
-    "src/services/session.rs",
-    "src/services/shared.rs",
+    "src/base/services/owner.rs",
+    "src/base/services/session.rs",
+    "src/base/services/shared.rs",
     "crates/writes/src/lib.rs",
     "crates/writes/src/ledger/mod.rs",
     // What an earlier release has saved of them.
@@ -120,7 +120,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "src/cli/settings/config.rs",
     "src/cli/settings/merge.rs",
     "src/cli/member/control.rs",
-    "src/cli/mod.rs",
+    "src/cli/lib.rs",
     "src/cli/settings/node_args.rs",
     // Old routes, metrics, counters, events and JSON keys.
     "crates/client/src/commands/diff.rs",
@@ -130,7 +130,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "crates/client/src/commands/instance_request.rs",
     "crates/client/src/output/printer.rs",
     "src/api/metrics/table.rs",
-    "src/http/listener.rs",
+    "src/base/http/listener.rs",
     "src/api/v2/json.rs",
     "src/api/v2/openapi.rs",
     "crates/client/src/v2/instances.rs",
@@ -139,22 +139,17 @@ const COMPAT_CALLERS: &[&str] = &[
 /// The folders of the protocols in `src/api`.
 const PROTOCOLS: [&str; 9] = ["consul", "etcd", "eureka", "nacos", "peer", "prometheus", "v2", "xds", "zookeeper"];
 
-/// The file that exports parts of the APIs under their public paths.
-const PUBLIC_PATHS: &str = "src/http/mod.rs";
-
 /// So that a protocol can be added, changed or left out by itself.
 #[test]
-fn no_protocol_imports_another_and_no_lower_layer_imports_one() {
+fn no_protocol_imports_another_and_no_lower_layer_imports_the_transport() {
     let mut breaches = Vec::new();
     for file in rust_files() {
         let is_in = |folder: &str| file.name.starts_with(&format!("src/{folder}/"));
         let forbidden: Vec<String> = if PROTOCOLS.iter().any(|name| is_in(&format!("api/{name}"))) {
             let others = PROTOCOLS.iter().filter(|name| !is_in(&format!("api/{name}")));
-            others.flat_map(|name| [format!("api::{name}"), format!("super::{name}")]).collect()
-        } else if ["catalog", "formats", "services", "sources", "dns"].into_iter().any(is_in) {
-            ["crate::api", "crate::http", "crate::server"].map(str::to_owned).to_vec()
-        } else if is_in("http") && file.name != PUBLIC_PATHS {
-            vec!["crate::api".to_owned(), "crate::server".to_owned()]
+            others.flat_map(|name| [format!("crate::{name}"), format!("super::{name}")]).collect()
+        } else if ["catalog", "formats", "services", "sources", "dns"].iter().any(|it| is_in(&format!("base/{it}"))) {
+            vec!["crate::http".to_owned()]
         } else {
             continue;
         };
@@ -163,7 +158,7 @@ fn no_protocol_imports_another_and_no_lower_layer_imports_one() {
             breaches.extend(found.map(|path| file.breach(line, format!("it names {path}"))));
         }
     }
-    none("no protocol imports another, and no lower layer imports one", breaches);
+    none("no protocol imports another, and no lower layer imports the transport", breaches);
 }
 
 /// The modules of the core that build on each other, the lowest first. All others may be used by each of them.

@@ -9,21 +9,34 @@ from harness.packages import ROOT
 
 def features_of(folder):
     manifest = tomllib.loads((ROOT / folder / "Cargo.toml").read_text())
-    return [(manifest["package"]["name"], feature) for feature in manifest["features"]]
+    return [(manifest["package"]["name"], feature) for feature in ["", *manifest["features"]]]
 
 
 @pytest.mark.step("features")
 @pytest.mark.parametrize(("package", "feature"), features_of("crates/tidings") + features_of("."))
-def test_a_feature_compiles_alone(package, feature):
+def test_a_package_compiles_with_at_most_one_feature(package, feature):
     run("cargo", "check", "--locked", "--quiet", "--package", package, "--no-default-features", "--features", feature)
+
+
+@pytest.mark.step("oldest-rust")
+def test_the_oldest_rust_compiles_the_workspace():
+    run(".ci/oldest-rust")
+
+
+@pytest.mark.step("rustdoc")
+def test_the_api_documentation_has_no_warning():
+    doc = ["cargo", "doc", "--locked", "--no-deps", "--all-features", "--workspace"]
+    run(*doc, RUSTDOCFLAGS="-D warnings")
+
+
+@pytest.mark.step("rustdoc")
+def test_the_private_documentation_of_the_command_line_has_no_warning():
+    doc = ["cargo", "doc", "--locked", "--no-deps", "--all-features", "--package=tidings-agent-cli"]
+    run(*doc, "--document-private-items", RUSTDOCFLAGS="-D warnings")
 
 
 @pytest.mark.step("fuzz-targets")
 def test_the_fuzz_targets_compile(monkeypatch):
     # Nothing is linked, so libFuzzer is not built: that would need a C++ compiler.
     monkeypatch.setenv("CUSTOM_LIBFUZZER_PATH", "./libunused.a")
-    fuzz = ["--locked", "--manifest-path", "fuzz/Cargo.toml"]
-    run("cargo", "check", *fuzz)
-    # This target has code that exists only with the flag of cargo-fuzz. In RUSTFLAGS, that flag would build all
-    # dependencies again.
-    run("cargo", "rustc", *fuzz, "--profile", "check", "--bin", "config", "--", "--cfg", "fuzzing")
+    run("cargo", "check", "--locked", "--manifest-path", "fuzz/Cargo.toml")

@@ -59,8 +59,7 @@ def test_installation(path):
 
 @pytest.fixture(scope="module")
 def library_caller():
-    unoptimised = "--config=profile.dev.package.tidings-core.opt-level=0"
-    return os.environ.get("TIDINGS_CALLER") or builds.example("day-caller", "--package=tidings-benches", unoptimised)
+    return os.environ.get("TIDINGS_CALLER") or builds.example("day-caller", "--package=tidings-benches")
 
 
 @step("regions")

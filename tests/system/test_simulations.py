@@ -51,7 +51,7 @@ def test_planted_bugs_are_found():
 
 @pytest.fixture(scope="module")
 def debug_simulator():
-    return builds.program("dev", "tidings-sim", "tidings-sim")
+    return builds.program("sim", "tidings-sim", "tidings-sim")
 
 
 @step("determinism")

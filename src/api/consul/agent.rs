@@ -16,19 +16,19 @@ use super::filter::{CHECKS, INSTANCES};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
 use super::{ConsulApi, JSON, check_definition, empty_ok, owned, register};
-use crate::api::operations;
-use crate::api::state::HttpState;
-use crate::api::warning_log::shortened;
-use crate::catalog::index::WatchedSubject;
-use crate::checks::{CheckOutcome, Level};
-use crate::connections::must_answer_early;
-use crate::formats::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE};
-use crate::formats::consul_original::nearest_name;
-use crate::http::body::JsonBody;
-use crate::http::error_response::{ErrorResponse, with_type};
-use crate::http::query::{BlockingQuery, QueryString, parse_bool};
-use crate::http::request_json::RequestJson;
-use crate::services::{ExistingInstance, LocalServiceError, Maintenance, Origin};
+use crate::operations;
+use crate::state::HttpState;
+use crate::warning_log::shortened;
+use tidings_agent_base::catalog::index::WatchedSubject;
+use tidings_agent_base::checks::{CheckOutcome, Level};
+use tidings_agent_base::connections::must_answer_early;
+use tidings_agent_base::formats::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE};
+use tidings_agent_base::formats::consul_original::nearest_name;
+use tidings_agent_base::formats::json_body::JsonBody;
+use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
+use tidings_agent_base::http::query::{BlockingQuery, QueryString, parse_bool};
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::{ExistingInstance, LocalServiceError, Maintenance, Origin};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Key;
@@ -147,7 +147,7 @@ pub(super) async fn metrics(
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     if query.value("format") == Some("prometheus") {
-        return crate::api::metrics::page(&http, &headers).await;
+        return crate::metrics::page(&http, &headers).await;
     }
     let figures = operations::metrics(&http).await?;
     let gauge = |(name, value): (&'static str, u64)| json!({ "Name": name, "Value": value, "Labels": {} });
@@ -157,7 +157,7 @@ pub(super) async fn metrics(
         "Counters": [],
         "Samples": [],
     });
-    Ok(crate::http::error_response::json(StatusCode::OK, &answer))
+    Ok(tidings_agent_base::http::error_response::json(StatusCode::OK, &answer))
 }
 
 /// An instance registered at this agent, as `/v1/agent/services` lists it.

@@ -6,13 +6,13 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use serde_json::Value;
 
-use crate::checks::{
-    AliasCheck, Check, CheckKind, CommandLine, EMPTY_HOST, GrpcCheck, HttpCheck, Level, SPAN_MIN, TlsVerification,
-    UdpCheck,
+use tidings_agent_base::checks::{
+    AliasCheck, Check, CheckKind, CommandLine, GrpcCheck, HttpCheck, Level, SPAN_MIN, TlsVerification, UdpCheck,
 };
-use crate::http::body::{BodyError, JsonBody};
-use crate::http::error_response::ErrorResponse;
-use crate::services::Origin;
+use tidings_agent_base::formats::json_body::{BodyError, JsonBody};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::services::Origin;
+use tidings_writes::checks::url::EMPTY_HOST;
 
 /// Interval of a check if its registration does not set one.
 const INTERVAL: Duration = Duration::from_secs(10);

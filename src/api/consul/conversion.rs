@@ -10,14 +10,18 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::{ConsulSummaries, ExternalInstances};
 use super::texts::ConsulTexts;
-use crate::catalog::index::{ScopedSubject, WatchedSubject};
-use crate::catalog::listing::{ListedInstance, listed, services_with};
-use crate::catalog::memo::InstanceMemo;
-use crate::catalog::regions::region_of;
-use crate::catalog::spellings::Spellings;
-use crate::formats::consul_instance::{MEMBER_CHECK, MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
-use crate::formats::consul_original::{ConsulAddress, ConsulOriginal};
-use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
+use tidings_agent_base::catalog::index::{ScopedSubject, WatchedSubject};
+use tidings_agent_base::catalog::listing::{ListedInstance, listed, services_with};
+use tidings_agent_base::catalog::memo::InstanceMemo;
+use tidings_agent_base::catalog::regions::region_of;
+use tidings_agent_base::catalog::spellings::Spellings;
+use tidings_agent_base::formats::consul_instance::{
+    MEMBER_CHECK, MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta,
+};
+use tidings_agent_base::formats::consul_original::{ConsulAddress, ConsulOriginal};
+use tidings_agent_base::services::{
+    EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices,
+};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};

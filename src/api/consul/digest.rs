@@ -11,10 +11,10 @@ use xxhash_rust::xxh3::Xxh3Default;
 use super::conversion::ConsulShapes;
 use super::shape::{ConsulCheck, ServiceEntry};
 use super::summaries::{ExternalInstances, ShownHash};
-use crate::catalog::index::{ScopedSubject, WatchedSubject};
-use crate::catalog::listing::{ListedInstance, listed};
-use crate::catalog::regions::abroad_hash;
-use crate::formats::consul_original::ConsulOriginal;
+use tidings_agent_base::catalog::index::{ScopedSubject, WatchedSubject};
+use tidings_agent_base::catalog::listing::{ListedInstance, listed};
+use tidings_agent_base::catalog::regions::abroad_hash;
+use tidings_agent_base::formats::consul_original::ConsulOriginal;
 use tidings_core::view::{Members, Service, ServiceInstance, ViewReader};
 
 /// A hash of the response about a subject. Leaves out the output of checks, so that a change of the output wakes no

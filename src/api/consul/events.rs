@@ -14,12 +14,12 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::ConsulApi;
 use super::query::ConsulQuery;
-use crate::api::state::HttpState;
-use crate::http::config::HTTP_LOG;
-use crate::http::error_response::ErrorResponse;
-use crate::http::request_json::read_in_time;
-use crate::services::requester::require_topic;
+use crate::state::HttpState;
 use tidings::messaging::{MissedReason, Subscriber};
+use tidings_agent_base::http::config::HTTP_LOG;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::request_json::read_in_time;
+use tidings_agent_base::services::requester::require_topic;
 
 /// The topic of all events.
 const EVENT_TOPIC: &str = "consul/event";

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
 use tidings::select::Filter;
 use tidings::select::filter::{FieldKind, FieldValue, Fields, Schema};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
 
 /// The fields that filters can use on one kind of JSON object: their paths, where `*` stands for any key, and types.
 pub(super) struct FilterSchema {

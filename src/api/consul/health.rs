@@ -10,9 +10,9 @@ use super::conversion::uuid;
 use super::filter::{CHECKS, ENTRIES, RequestFilter};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ServiceEntry};
-use crate::catalog::index::WatchedSubject;
-use crate::formats::consul_original::nearest_name;
-use crate::http::error_response::ErrorResponse;
+use tidings_agent_base::catalog::index::WatchedSubject;
+use tidings_agent_base::formats::consul_original::nearest_name;
+use tidings_agent_base::http::error_response::ErrorResponse;
 
 /// Kind of a cached response: all instances of a service. The next constant is the kind with passing instances only.
 const ALL: u8 = 0;

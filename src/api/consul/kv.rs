@@ -8,9 +8,9 @@ use axum::response::Response;
 use bytes::Bytes;
 
 use super::query::with_index;
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
+use crate::state::HttpState;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
 
 /// The change index of every key.
 const KEYS_INDEX: u64 = 1;

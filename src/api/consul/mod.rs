@@ -30,16 +30,16 @@ use axum::routing::{get, put};
 use bytes::Bytes;
 
 use super::state::HttpState;
-use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
-use crate::catalog::memo::InstanceMemo;
-use crate::catalog::spellings::Spellings;
-use crate::http::error_response::{ErrorResponse, check_service, with_type};
 pub use check_definition::{consul_check, consul_check_ignored};
 use conversion::ConsulShapes;
 use digest::digest;
 use query::ConsulQuery;
 pub use register::consul_service;
 use summaries::ConsulSummaries;
+use tidings_agent_base::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
+use tidings_agent_base::catalog::memo::InstanceMemo;
+use tidings_agent_base::catalog::spellings::Spellings;
+use tidings_agent_base::http::error_response::{ErrorResponse, check_service, with_type};
 use tidings_core::view::Service;
 use warnings::RegistrationWarnings;
 

@@ -6,10 +6,10 @@ use serde_json::json;
 
 use super::ConsulApi;
 use super::query::ConsulQuery;
-use crate::catalog::listing::listed;
-use crate::catalog::regions::region_of;
-use crate::formats::consul_original::nearest_name;
-use crate::http::error_response::ErrorResponse;
+use tidings_agent_base::catalog::listing::listed;
+use tidings_agent_base::catalog::regions::region_of;
+use tidings_agent_base::formats::consul_original::nearest_name;
+use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_core::view::scope::LookupRegion;
 
 pub(super) async fn execute(

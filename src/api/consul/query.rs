@@ -12,11 +12,11 @@ use serde::Serialize;
 use super::filter::{FilterSchema, RequestFilter};
 use super::shape::ConsulNode;
 use super::{ConsulApi, JSON, NAMESPACE_DEFAULT};
-use crate::catalog::index::WatchedSubject;
-use crate::catalog::regions::region_named;
-use crate::formats::consul_original::ConsulOriginal;
-use crate::http::error_response::{ErrorResponse, with_type};
-use crate::http::query::{BlockingQuery, QueryString};
+use tidings_agent_base::catalog::index::WatchedSubject;
+use tidings_agent_base::catalog::regions::region_named;
+use tidings_agent_base::formats::consul_original::ConsulOriginal;
+use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
+use tidings_agent_base::http::query::{BlockingQuery, QueryString};
 use tidings_core::records::Instance;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 

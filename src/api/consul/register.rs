@@ -5,12 +5,12 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 
 use super::{NAMESPACE_DEFAULT, check_definition};
-use crate::api::state::HttpState;
-use crate::formats::consul_instance::{self, weights};
-use crate::formats::consul_original::ConsulOriginal;
-use crate::http::body::{BodyError, JsonBody};
-use crate::http::error_response::ErrorResponse;
-use crate::services::{ExternalNode, Origin, ServiceDefinition};
+use crate::state::HttpState;
+use tidings_agent_base::formats::consul_instance::{self, weights};
+use tidings_agent_base::formats::consul_original::ConsulOriginal;
+use tidings_agent_base::formats::json_body::{BodyError, JsonBody};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::services::{ExternalNode, Origin, ServiceDefinition};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Instance;
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::checks::CheckKind;
-use crate::formats::consul_original::{ConsulAddress, ConsulWeights};
-use crate::services::LocalCheck;
+use tidings_agent_base::checks::CheckKind;
+use tidings_agent_base::formats::consul_original::{ConsulAddress, ConsulWeights};
+use tidings_agent_base::services::LocalCheck;
 
 /// A node in Consul's shape: a member, or an external node, which has no member.
 #[derive(Clone, Debug, Serialize)]

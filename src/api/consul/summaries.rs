@@ -6,10 +6,10 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::conversion::is_on_external_node;
-use crate::catalog::changes::Changes;
-use crate::catalog::listing::{ListedInstance, listed};
-use crate::catalog::summaries::{LastHash, PartSummary, ServiceSummaries};
-use crate::formats::consul_original::ConsulOriginal;
+use tidings_agent_base::catalog::changes::Changes;
+use tidings_agent_base::catalog::listing::{ListedInstance, listed};
+use tidings_agent_base::catalog::summaries::{LastHash, PartSummary, ServiceSummaries};
+use tidings_agent_base::formats::consul_original::ConsulOriginal;
 use tidings_core::view::{Members, Service, ViewReader};
 
 pub(super) struct ConsulSummaries {
@@ -66,8 +66,6 @@ impl PartSummary for ShownHash {
         self.is_local
     }
 }
-
-impl PartSummary for Vec<TaggedName> {}
 
 /// The name of a service as it was registered, with the tags of its instances.
 pub(super) struct TaggedName {

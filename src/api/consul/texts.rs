@@ -6,8 +6,8 @@ use bytes::Bytes;
 
 use super::conversion::ConsulShapes;
 use super::shape::CatalogService;
-use crate::catalog::listing::{ListedInstance, listed};
-use crate::catalog::memo::{InstanceMemo, MemoValue, json_text};
+use tidings_agent_base::catalog::listing::{ListedInstance, listed};
+use tidings_agent_base::catalog::memo::{InstanceMemo, MemoValue, json_text};
 use tidings_core::view::{KeepReason, Service};
 
 #[derive(Default)]

@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 
 use super::check_definition::{DEREGISTER_AFTER_MIN, consul_check_ignored};
-use crate::api::warning_log::{WARNINGS_MAX, WarningLog, shortened};
-use crate::http::body::JsonBody;
+use crate::warning_log::{WARNINGS_MAX, WarningLog, shortened};
+use tidings_agent_base::formats::json_body::JsonBody;
 
 /// The fields that Consul, in any version, takes in a registration at the agent.
 const SERVICE_FIELDS: &[&str] = &[

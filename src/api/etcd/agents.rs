@@ -14,9 +14,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::messages::EtcdMember;
-use crate::api::state::HttpState;
-use crate::connections::ClientOrigin;
+use crate::state::HttpState;
 use tidings::driver::operator::{MemberSettings, ShownSetting, TokenRule};
+use tidings_agent_base::connections::ClientOrigin;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::identity::IdentityRight;
 use tidings_core::membership::{Member, MemberState, NodeId, Peer};

@@ -5,9 +5,9 @@
 
 use serde_json::{Map, Value};
 
-use crate::formats::prefixes::PrefixTable;
-use crate::services::LocalServiceError;
-use crate::services::requester::{Requester, require_operator, require_service};
+use tidings_agent_base::formats::prefixes::PrefixTable;
+use tidings_agent_base::services::LocalServiceError;
+use tidings_agent_base::services::requester::{Requester, require_operator, require_service};
 
 /// The prefixes that known clients use by default.
 const USUAL_PREFIXES: [&str; 5] = ["", "/", "/services/", "/microservices/", "/micro/registry/"];

@@ -14,12 +14,12 @@ use super::messages::{
     ResponseOp, TxnRequest, TxnResponse,
 };
 use super::{EtcdApi, lease, needs_consensus, not_joined};
-use crate::catalog::listing::has_lost_its_lease;
-use crate::formats::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
-use crate::http::auth::TokenScope;
-use crate::http::error_response::ErrorResponse;
-use crate::services::LocalServiceError;
-use crate::services::requester::{Requester, require_service};
+use tidings_agent_base::catalog::listing::has_lost_its_lease;
+use tidings_agent_base::formats::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
+use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::services::LocalServiceError;
+use tidings_agent_base::services::requester::{Requester, require_service};
 use tidings_core::ledger::{IdSpace, Retention, SharedId};
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_writes::ledger::Removal;

@@ -1,4 +1,4 @@
-//! The calls for leases. A lease of etcd is a [session](crate::services::session).
+//! The calls for leases. A lease of etcd is a [session](tidings_agent_base::services::session).
 
 use std::collections::BTreeMap;
 use std::error::Error as _;
@@ -11,13 +11,13 @@ use tonic::Status;
 
 use super::messages::{IdMessage, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse, LeaseTimeToLiveRequest};
 use super::{EtcdApi, not_joined};
-use crate::api::state::HttpState;
-use crate::checks::CHECK_SPAN_MAX;
-use crate::connections::ClientOrigin;
-use crate::formats::etcd_entry::stated_status;
-use crate::http::error_response::ErrorResponse;
-use crate::http::grpc::{GrpcStream, limited};
-use crate::services::session::{Renewal, SESSIONS_MAX, SessionError, SessionTerms, Sessions};
+use crate::state::HttpState;
+use tidings_agent_base::checks::CHECK_SPAN_MAX;
+use tidings_agent_base::connections::ClientOrigin;
+use tidings_agent_base::formats::etcd_entry::stated_status;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::grpc::{GrpcStream, limited};
+use tidings_agent_base::services::session::{Renewal, SESSIONS_MAX, SessionError, SessionTerms, Sessions};
 use tidings_core::ledger::IdSpace;
 
 /// A shorter TTL is raised to this, as etcd does with its default settings.

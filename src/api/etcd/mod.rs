@@ -8,7 +8,7 @@ mod agents;
 pub mod entry {
     //! Turns a key and its value into a service instance, and back.
 
-    pub use crate::formats::etcd_entry::EtcdEntry;
+    pub use tidings_agent_base::formats::etcd_entry::EtcdEntry;
 }
 mod key_access;
 mod key_watch;
@@ -39,12 +39,12 @@ use self::messages::{
     AuthenticateRequest, AuthenticateResponse, MemberListResponse, RangeRequest, RangeResponse, StatusResponse,
 };
 use super::state::HttpState;
-use crate::connections::ClientOrigin;
-use crate::http::auth::TokenScope;
-use crate::http::error_response::json;
-use crate::http::grpc::{self, reply, request};
-use crate::services::requester::Requester;
-use crate::services::session::Sessions;
+use tidings_agent_base::connections::ClientOrigin;
+use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::error_response::json;
+use tidings_agent_base::http::grpc::{self, reply, request};
+use tidings_agent_base::services::requester::Requester;
+use tidings_agent_base::services::session::Sessions;
 
 /// The version of etcd whose API this agent follows. With `RejectOldCluster`, client 3.7 refuses an older one.
 const ETCD_VERSION: &str = "3.6.0";

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::keyspace::KeyRange;
-use crate::services::LocalServices;
+use tidings_agent_base::services::LocalServices;
 use tidings_core::ledger::{Claim, IdSpace, SharedId};
 
 /// The removed keys of a range, the latest removal first. A key can occur several times.

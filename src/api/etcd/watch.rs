@@ -14,7 +14,7 @@ use super::keyspace::KeyRange;
 use super::messages::{WatchCreateRequest, WatchRequest, WatchResponse};
 use super::removed_keys::removed_keys;
 use super::watched_ranges::{DueWatches, RangeTicket};
-use crate::http::grpc::{GrpcStream, limited};
+use tidings_agent_base::http::grpc::{GrpcStream, limited};
 
 /// Maximum number of watches on one stream.
 const ETCD_WATCHES_MAX: usize = 4_096;

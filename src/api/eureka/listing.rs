@@ -8,9 +8,9 @@ use tokio::time::Instant;
 
 use super::registration::{DETAILS, EurekaDetails};
 use super::shape::status_word;
-use crate::catalog::changes::{ChangeCursor, Changes};
-use crate::catalog::listing::{ListedInstance, has_lost_its_lease};
-use crate::catalog::packed::{UnpackedCopy, unpack};
+use tidings_agent_base::catalog::changes::{ChangeCursor, Changes};
+use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease};
+use tidings_agent_base::catalog::packed::{UnpackedCopy, unpack};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;

@@ -5,10 +5,10 @@ use serde_json::Value;
 
 use super::shape::{DURATION_S, RENEWAL_S};
 use super::xml_body;
-use crate::catalog::metadata::set_metadata;
-use crate::checks::CHECK_SPAN_MAX;
-use crate::http::BODY_BYTES_MAX;
-use crate::http::body::{self, BodyError, JsonBody};
+use tidings_agent_base::catalog::metadata::set_metadata;
+use tidings_agent_base::checks::CHECK_SPAN_MAX;
+use tidings_agent_base::formats::json_body::{self, BodyError, JsonBody};
+use tidings_agent_base::http::request_json::BODY_BYTES_MAX;
 use tidings_core::ledger::StatusOverride;
 use tidings_core::records::{Endpoint, Instance, Key};
 use tidings_core::text_file::read_text;
@@ -100,7 +100,8 @@ pub(super) fn local_id(app: &str, id: &str) -> Key {
 /// The error names the field that is missing or wrong.
 pub fn parse_registration(app: &str, bytes: &[u8]) -> Result<Instance, BodyError> {
     let text = read_text(bytes, BODY_BYTES_MAX as u64).map_err(|error| BodyError(format!("the body: {error}")))?;
-    let json = if text.trim_start().starts_with('<') { xml_body::parse(&text) } else { body::parse(text.as_bytes()) }?;
+    let json =
+        if text.trim_start().starts_with('<') { xml_body::parse(&text) } else { json_body::parse(text.as_bytes()) }?;
     let fields = JsonBody::of(&json)?.object("instance")?.ok_or_else(|| BodyError("instance is missing".into()))?;
     if fields.text("app")?.is_some_and(|named| named.to_lowercase() != app.to_lowercase()) {
         return Err(BodyError(format!("app in the body must be that of the path, {app:?}")));

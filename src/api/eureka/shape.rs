@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 
 use super::EurekaResponse;
 use super::registration::EurekaDetails;
-use crate::api::state::HttpState;
-use crate::catalog::metadata::client_meta;
-use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
+use crate::state::HttpState;
 use tidings::driver::unix_ms;
+use tidings_agent_base::catalog::metadata::client_meta;
+use tidings_agent_base::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings_core::ledger::metadata::zone_of_instance;
 use tidings_core::records::{Host, Instance, InstanceStatus};
 use tidings_core::view::ServiceInstance;
@@ -240,16 +240,16 @@ pub(super) mod tests {
     use super::*;
     use tidings::select::discovery::{Discovery as _, InMemory};
 
-    pub(in crate::api::eureka) fn offered(instance: Instance) -> ServiceInstance {
+    pub(in crate::eureka) fn offered(instance: Instance) -> ServiceInstance {
         let service = Arc::clone(&instance.service);
         InMemory::of([instance]).unwrap().reader().service(&service).unwrap().all()[0].clone()
     }
 
-    pub(in crate::api::eureka) fn web() -> Instance {
+    pub(in crate::eureka) fn web() -> Instance {
         Instance::new("web", "10.0.0.7:80".parse::<SocketAddr>().unwrap()).unwrap().with_id("web-1")
     }
 
-    pub(in crate::api::eureka) fn info(offered: &ServiceInstance) -> EurekaInstance<'_> {
+    pub(in crate::eureka) fn info(offered: &ServiceInstance) -> EurekaInstance<'_> {
         EurekaInstance::of(offered, 0)
     }
 

@@ -7,7 +7,7 @@ use quick_xml::escape::unescape;
 use quick_xml::events::Event;
 use serde_json::{Map, Value};
 
-use crate::http::body::BodyError;
+use tidings_agent_base::formats::json_body::BodyError;
 
 /// Maximum depth of nested elements. A registration has four.
 const DEPTH_MAX: usize = 16;

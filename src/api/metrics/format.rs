@@ -1,7 +1,7 @@
 //! Chooses the format of `/metrics` for a client.
 
-use crate::http::content_negotiation;
 use tidings::metrics::MetricsFormat;
+use tidings_agent_base::http::content_negotiation;
 
 /// The format for a client with this `Accept` header: OpenMetrics if the client wants it at least as much as text.
 pub(super) fn accepted(header: Option<&str>) -> MetricsFormat {

@@ -17,10 +17,10 @@ use axum::routing::get;
 
 use super::operations;
 use super::state::HttpState;
-use crate::http::error_response::{ErrorResponse, with_type};
 use tidings::driver::unix_ms;
 use tidings::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
 use tidings::registry::Stats;
+use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
 
 pub use tidings::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};
 

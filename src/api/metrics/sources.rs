@@ -1,6 +1,6 @@
 //! The metrics of sources: their state as this agent sees it, and the work of its own imports and exports.
 
-use crate::api::state::HttpState;
+use crate::state::HttpState;
 use tidings::driver::unix_ms;
 use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
 use tidings::registry::SourceStatus;

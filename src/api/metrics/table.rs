@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::compat;
-use crate::counters::{DeclaredCounter, ShownAs};
-use crate::dns::DnsStats;
-use crate::http::counters::HttpStats;
-use crate::services::LocalServiceStats;
 use tidings::metrics::{MEMBER_COUNTERS, MetricFamily, MetricKind, MetricsPage};
+use tidings_agent_base::counters::{DeclaredCounter, ShownAs};
+use tidings_agent_base::dns::DnsStats;
+use tidings_agent_base::http::counters::HttpStats;
+use tidings_agent_base::services::LocalServiceStats;
 
 /// A metric family, and the counters that it shows.
 struct AgentFamily {
@@ -57,12 +57,12 @@ pub(super) fn write(page: &mut MetricsPage, figures: &BTreeMap<&'static str, u64
     let families = families();
     families.iter().for_each(|shown| shown.write_as(shown.family, page, figures));
     for shown in MEMBER_COUNTERS {
-        if let Some((name, help)) = compat::metrics::old_family(shown.family.name) {
+        if let Some((name, help)) = compat::old_family(shown.family.name) {
             shown.renamed(name, help).write(page, figures);
         }
     }
     for shown in &families {
-        if let Some((name, help)) = compat::metrics::old_family(shown.family.name) {
+        if let Some((name, help)) = compat::old_family(shown.family.name) {
             shown.write_as(MetricFamily::new(shown.family.kind, name, help), page, figures);
         }
     }

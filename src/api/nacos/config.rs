@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use super::grpc::{CONFIG_NOT_FOUND, GrpcCall};
 use super::messages::ConfigName;
 use super::name::parse_namespace;
-use crate::formats::dubbo::is_definition_key;
-use crate::http::error_response::ErrorResponse;
-use crate::services::dubbo_mapping::{MappedName, MappingError};
+use tidings_agent_base::formats::dubbo::is_definition_key;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::services::dubbo_mapping::{MappedName, MappingError};
 use tidings_core::records::limits::META_KEY_BYTES_MAX;
 
 pub(super) const MAPPING_GROUP: &str = "mapping";

@@ -22,12 +22,12 @@ use super::connection_instances::ConnectionInstances;
 use super::listing::{HostQuery, KeptHost, with_json_field};
 use super::messages::NacosPayload;
 use super::ref_time::RefTime;
-use crate::catalog::changes::{ChangeCursor, ChangedServices, Topic};
-use crate::catalog::pace::Pace;
-use crate::connections::ClientOrigin;
-use crate::http::error_response::ErrorResponse;
-use crate::http::grpc::{self, GrpcStream, limited};
-use crate::services::dubbo_mapping::MappedName;
+use tidings_agent_base::catalog::changes::{ChangeCursor, ChangedServices, Topic};
+use tidings_agent_base::catalog::pace::Pace;
+use tidings_agent_base::connections::ClientOrigin;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::grpc::{self, GrpcStream, limited};
+use tidings_agent_base::services::dubbo_mapping::MappedName;
 
 /// Maximum number of subscriptions on one connection, and of its listeners for Dubbo's mapping.
 const SUBSCRIPTIONS_MAX: usize = 16_384;

@@ -16,12 +16,12 @@ use super::instance::NacosInstance;
 use super::listing::HostQuery;
 use super::messages::{NacosPayload, NacosRequest};
 use super::name::NacosName;
-use crate::api::warning_log::shortened;
-use crate::connections::ClientOrigin;
-use crate::http::auth::TokenScope;
-use crate::http::error_response::ErrorResponse;
-use crate::http::grpc::{reply, request};
-use crate::services::requester::Requester;
+use crate::warning_log::shortened;
+use tidings_agent_base::connections::ClientOrigin;
+use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::grpc::{reply, request};
+use tidings_agent_base::services::requester::Requester;
 
 /// Maximum number of instances in a batch.
 const BATCH_INSTANCES_MAX: usize = 1_024;

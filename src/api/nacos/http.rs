@@ -14,12 +14,12 @@ use super::instance::NacosInstance;
 use super::listing::{HostQuery, NacosHost};
 use super::name::NacosName;
 use super::write::{BEAT_INTERVAL, InstanceUpdate, STATED_INTERVAL, no_such_instance, stated_span};
-use crate::api::warning_log::shortened;
-use crate::http::auth::TokenScope;
-use crate::http::error_response::{ErrorResponse, json};
-use crate::http::query::QueryString;
-use crate::http::request_json::read_in_time;
-use crate::services::requester::Requester;
+use crate::warning_log::shortened;
+use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::error_response::{ErrorResponse, json};
+use tidings_agent_base::http::query::QueryString;
+use tidings_agent_base::http::request_json::read_in_time;
+use tidings_agent_base::services::requester::Requester;
 
 /// The codes in the answer to a heartbeat. After the second, the client registers again.
 const BEAT_ACCEPTED: u32 = 10_200;

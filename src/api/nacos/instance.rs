@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::name::NacosName;
-use crate::catalog::metadata::{NACOS, NACOS_WEIGHT, id_for, set_metadata};
-use crate::formats::json_body::as_text;
-use crate::http::error_response::ErrorResponse;
-use crate::services::session::{SessionId, SessionTerms};
+use tidings_agent_base::catalog::metadata::{NACOS, NACOS_WEIGHT, id_for, set_metadata};
+use tidings_agent_base::formats::json_body::as_text;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::services::session::{SessionId, SessionTerms};
 use tidings_core::ledger::{IdSpace, SharedId};
 use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, limits};
 

@@ -25,11 +25,11 @@ use self::connection::NacosConnections;
 use self::listing::NacosListing;
 use super::state::HttpState;
 use super::warning_log::WarningLog;
-use crate::http::auth::TokenScope;
-use crate::http::error_response::ErrorResponse;
-use crate::services::dubbo_mapping::DubboMapping;
-use crate::services::requester::Requester;
-use crate::services::session::Sessions;
+use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::services::dubbo_mapping::DubboMapping;
+use tidings_agent_base::services::requester::Requester;
+use tidings_agent_base::services::session::Sessions;
 use tidings_core::ledger::IdSpace;
 
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::formats::dubbo::{DubboRole, is_provider};
-use crate::http::error_response::{ErrorResponse, check_service};
+use tidings_agent_base::formats::dubbo::{DubboRole, is_provider};
+use tidings_agent_base::http::error_response::{ErrorResponse, check_service};
 use tidings_core::records::{Instance, check_name};
 use tidings_core::view::scope::LookupScope;
 

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
+use crate::state::HttpState;
 use tidings::Registry;
 use tidings::registry::{ForgetError, ForgetRefusal};
+use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_core::effect::InputError;
 use tidings_core::membership::{Member, MemberState, NodeId};
 

@@ -10,8 +10,8 @@ use std::time::Duration;
 use axum::http::StatusCode;
 
 use super::state::HttpState;
-use crate::http::error_response::ErrorResponse;
 use tidings::registry::{Drained, Stats};
+use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, NodeId};
 

@@ -14,11 +14,11 @@ use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::state::HttpState;
-use crate::catalog::changes::{ChangeCursor, ChangedServices, Topic};
-use crate::http::counters::GaugeGuard;
-use crate::http::error_response::{ErrorResponse, with_type};
-use crate::sources::export::{own_instances, why_unfit_to_export};
-use crate::sources::peer::{EXPORT_PATH, NEW_HEADER, REGION_HEADER};
+use tidings_agent_base::catalog::changes::{ChangeCursor, ChangedServices, Topic};
+use tidings_agent_base::http::counters::GaugeGuard;
+use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
+use tidings_agent_base::sources::export::{own_instances, why_unfit_to_export};
+use tidings_agent_base::sources::peer::{EXPORT_PATH, NEW_HEADER, REGION_HEADER};
 use tidings_core::sources::{Export, ExportMessage, HEARTBEAT_EVERY, Import, is_new_and_alone};
 
 /// The most peers that read the export at the same time. Each needs a copy of it.

@@ -10,7 +10,7 @@ use axum::routing::get;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::state::HttpState;
-use crate::http::error_response::{ErrorResponse, with_type};
+use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
 
 /// The content security policy of the page. It may run its own script, use its own style and images, and send requests
 /// to this agent. `require-trusted-types-for` keeps texts from becoming markup, because names can come from any member.

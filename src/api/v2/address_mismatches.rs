@@ -12,11 +12,11 @@ use tokio::sync::OnceCell;
 
 use super::json::ok;
 use super::types::{AddressMismatchJson, AddressMismatchesJson};
-use crate::api::state::HttpState;
-use crate::checks::CheckKind;
-use crate::checks::url::{CheckUrl, UrlOrigin};
-use crate::listeners::{self, Listener, LocalAddress, in_words};
-use crate::services::{LocalInstance, Origin};
+use crate::state::HttpState;
+use tidings_agent_base::checks::CheckKind;
+use tidings_agent_base::listeners::{self, Listener, LocalAddress, in_words};
+use tidings_agent_base::services::{LocalInstance, Origin};
+use tidings_writes::checks::url::{CheckUrl, UrlOrigin};
 
 /// The number of instances whose names are resolved at once.
 const EXAMINED_AT_ONCE: usize = 32;

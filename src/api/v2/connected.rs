@@ -16,11 +16,11 @@ use super::event_stream::{EventSource, EventStreamPlace, event_text};
 use super::json::local_instance;
 use super::types::{DoneJson, OneRegistrationJson};
 use super::write::registration;
-use crate::api::state::HttpState;
-use crate::checks::{Check, CheckOutcome, Level};
-use crate::http::error_response::ErrorResponse;
-use crate::http::request_json::RequestJson;
-use crate::services::{ExistingInstance, Lease, LocalServiceError};
+use crate::state::HttpState;
+use tidings_agent_base::checks::{Check, CheckOutcome, Level};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::{ExistingInstance, Lease, LocalServiceError};
 
 /// How long a restarted agent waits for the client, before the instance turns critical.
 const RECONNECT_WITHIN: Duration = Duration::from_secs(10);

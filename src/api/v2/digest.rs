@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-use crate::catalog::changes::Changes;
-use crate::catalog::index::{ResponseHash, ScopedSubject, WatchedSubject};
-use crate::catalog::regions::abroad_hash;
-use crate::catalog::summaries::{LastHash, ServiceSummaries};
+use tidings_agent_base::catalog::changes::Changes;
+use tidings_agent_base::catalog::index::{ResponseHash, ScopedSubject, WatchedSubject};
+use tidings_agent_base::catalog::regions::abroad_hash;
+use tidings_agent_base::catalog::summaries::{LastHash, ServiceSummaries};
 use tidings_core::view::{KeepReason, Members, Service, ViewReader};
 
 /// Hashes the response about a subject. The time since a member was last heard from is left out, because it changes

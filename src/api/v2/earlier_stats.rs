@@ -8,8 +8,8 @@ use tidings_core::collect::CollectTree as _;
 use tokio::time::Instant;
 
 use super::types::{EarlierStatsJson, millis};
-use crate::api::operations::metrics;
-use crate::api::state::HttpState;
+use crate::operations::metrics;
+use crate::state::HttpState;
 
 const SAMPLE_EVERY: Duration = Duration::from_secs(60);
 

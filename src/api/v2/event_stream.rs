@@ -13,9 +13,9 @@ use serde::Serialize;
 use tokio::sync::{mpsc, watch};
 
 use super::types::FIRST_EVENT_ID;
-use crate::http::counters::HttpCounters;
-use crate::http::error_response::{ErrorResponse, with_type};
-use crate::http::listener::Transport;
+use tidings_agent_base::http::counters::HttpCounters;
+use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
+use tidings_agent_base::http::listener::Transport;
 
 /// Maximum number of event streams that are open at the same time.
 pub const STREAMS_MAX: u64 = 1_024;

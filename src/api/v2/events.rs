@@ -9,11 +9,11 @@ use axum::response::Response;
 use super::event_stream::{self, EventId, EventSource, EventStreamPlace};
 use super::json::{member_told_apart, partition, record};
 use super::types::{EVENT_NAMES, EventJson};
-use crate::api::state::HttpState;
-use crate::catalog::changes::ServiceReports;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
+use crate::state::HttpState;
 use tidings::registry::EventStream;
+use tidings_agent_base::catalog::changes::ServiceReports;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
 use tidings_client::output::changed_fields;
 use tidings_core::effect::{Event, Report};
 use tidings_core::membership::{Member, NodeId};
@@ -177,7 +177,7 @@ mod tests {
     use super::super::event_stream::STREAMS_MAX;
     use super::*;
     use crate::server::HttpServerConfig;
-    use crate::services::LocalServices;
+    use tidings_agent_base::services::LocalServices;
     use tidings_test_support::members::member;
     use tidings_test_support::polling::eventually;
 

@@ -7,10 +7,10 @@ use axum::response::Response;
 
 use super::json::{instance_json, member_with_troubles, ok};
 use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, MemberJson, millis};
-use crate::api::state::HttpState;
-use crate::catalog::listing::{listed, services_with};
-use crate::http::error_response::ErrorResponse;
+use crate::state::HttpState;
 use tidings::registry::Explanation;
+use tidings_agent_base::catalog::listing::{listed, services_with};
+use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, InstanceStatus, Key};
 

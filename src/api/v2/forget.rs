@@ -8,11 +8,11 @@ use tokio::task::JoinSet;
 
 use super::query::flag;
 use super::write::done;
-use crate::api::operations::forget::{by_name, forget, refused, with_advice};
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
+use crate::operations::forget::{by_name, forget, refused, with_advice};
+use crate::state::HttpState;
 use tidings::registry::{ForgetError, ForgetRefusal};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
 use tidings_core::effect::InputError;
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::node::FORGETS_MAX;

@@ -9,12 +9,12 @@ use axum::response::Response;
 use super::json::ok;
 use super::types::{IdentityJson, MemberCertificateJson, RulesSpreadJson, SignedRulesJson};
 use super::write::{done, read};
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::request_json::RequestJson;
+use crate::state::HttpState;
 use tidings::MemberState;
 use tidings::driver::unix_ms;
 use tidings::identity::ApplyRulesError;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::request_json::RequestJson;
 use tidings_core::identity::{Certified, RulesError, SignedRules};
 
 pub(super) async fn show(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {

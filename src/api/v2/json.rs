@@ -11,13 +11,13 @@ use super::types::{
     CheckJson, InstanceJson, KeepReasonJson, MaintenanceJson, MemberJson, PartitionJson, PartitionSidesJson,
     RegistrationJson, SplitNamesJson, SplitZonesJson, millis,
 };
-use crate::api::state::HttpState;
-use crate::catalog::listing::ListedInstance;
-use crate::catalog::metadata::public_record;
-use crate::compat::json::OldInstanceKeys;
-use crate::http::error_response::versioned;
-use crate::services::{LocalCheck, LocalInstance, Maintenance};
+use crate::state::HttpState;
 use tidings::driver::unix_ms;
+use tidings_agent_base::catalog::listing::ListedInstance;
+use tidings_agent_base::catalog::metadata::public_record;
+use tidings_agent_base::http::error_response::versioned;
+use tidings_agent_base::services::{LocalCheck, LocalInstance, Maintenance};
+use tidings_client::compat::json::OldInstanceKeys;
 use tidings_client::output::calls::unhealthy_reason;
 use tidings_client::output::faults::is_replaced_in;
 use tidings_core::collect::CollectTree as _;
@@ -28,7 +28,7 @@ use tidings_core::records::Instance;
 use tidings_core::view::Service;
 
 /// A response with the status 200.
-pub(in crate::api) fn ok(body: &impl Serialize) -> Response {
+pub(crate) fn ok(body: &impl Serialize) -> Response {
     versioned(StatusCode::OK, body)
 }
 
@@ -151,7 +151,7 @@ pub(super) fn check(local: &LocalCheck) -> CheckJson {
     }
 }
 
-pub(in crate::api) fn local_instance(local: &LocalInstance) -> RegistrationJson {
+pub(crate) fn local_instance(local: &LocalInstance) -> RegistrationJson {
     RegistrationJson {
         record: Arc::clone(&local.instance),
         checks: local.checks.iter().map(|local| check(local)).collect(),

@@ -9,9 +9,9 @@ use super::V2Api;
 use super::json::{self, ok};
 use super::query::V2Query;
 use super::types::KeyOwnerJson;
-use crate::catalog::listing::listed;
-use crate::http::error_response::{ErrorResponse, check_service};
 use tidings::select::shard::owner_of;
+use tidings_agent_base::catalog::listing::listed;
+use tidings_agent_base::http::error_response::{ErrorResponse, check_service};
 
 pub(super) async fn owner(
     State(api): State<V2Api>,

@@ -16,10 +16,10 @@ use super::types::{
     MEASURE_MAX_MS, MEASURE_MIN_MS, MeasureRequestJson, MeasuredSettingJson, MeasuredZoneJson, MeasurementJson,
     ProbedMemberJson, StallClassJson, StallsJson, millis,
 };
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::request_json::RequestJson;
+use crate::state::HttpState;
 use tidings::driver::StallSummary;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::request_json::RequestJson;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::detector::STALL_MIN;
 use tidings_core::membership::{Member, MemberState, NodeId};

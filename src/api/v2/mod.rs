@@ -45,11 +45,11 @@ use self::read::SharedView;
 use super::operations::join::{JOIN_WAIT, addresses, join_addresses};
 use super::operations::{drain_all, member};
 use super::state::HttpState;
-use crate::catalog::index::{ChangeIndexes, LocalDataSource, WatchedSubject};
-use crate::catalog::memo::InstanceMemo;
-use crate::catalog::summaries::ServiceSummaries;
-use crate::http::error_response::{ErrorResponse, with_type};
-use crate::http::query::{QueryError, QueryString};
+use tidings_agent_base::catalog::index::{ChangeIndexes, LocalDataSource, WatchedSubject};
+use tidings_agent_base::catalog::memo::InstanceMemo;
+use tidings_agent_base::catalog::summaries::ServiceSummaries;
+use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
+use tidings_agent_base::http::query::{QueryError, QueryString};
 pub(crate) use tidings_client::v2 as types;
 use tidings_core::view::Status;
 

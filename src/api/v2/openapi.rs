@@ -14,8 +14,8 @@ use super::operation::{Operation, RawAnswer, SchemaOf};
 use super::parameters::INDEX;
 use super::routes::GROUPS;
 use super::types::{ErrorJson, EventJson};
-use crate::compat::json::describe_old_keys;
-use crate::http::error_response::{SCHEMA_VERSION, with_type};
+use tidings_agent_base::http::error_response::{SCHEMA_VERSION, with_type};
+use tidings_client::compat::json::describe_old_keys;
 
 const DESCRIPTION: &str = "\
     JSON in UTF-8. Times are in milliseconds, unless the name says otherwise.\n\n\

@@ -8,12 +8,12 @@ use axum::response::Response;
 
 use super::json::{ok, record};
 use super::types::ChangedInstanceJson;
-use crate::api::operations::{member, metrics};
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
-use crate::services::owner::InstanceChange;
+use crate::operations::{member, metrics};
+use crate::state::HttpState;
 use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
+use tidings_agent_base::services::owner::InstanceChange;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::ledger::{Replica, ReplicaPresence};
 use tidings_core::membership::{Member, NodeId};

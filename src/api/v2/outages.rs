@@ -1,8 +1,8 @@
 //! The services without a healthy instance, as `/v2/services` and `/v2/history` list them.
 
 use super::types::OutageJson;
-use crate::api::state::HttpState;
-use crate::catalog::outages::ServiceOutage;
+use crate::state::HttpState;
+use tidings_agent_base::catalog::outages::ServiceOutage;
 use tidings_client::output::calls::failover_region;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use super::explain::why_not_serving;
 use super::types::PastEvent;
-use crate::catalog::outages::{ScopedServiceName, ServiceOutages, is_draining};
-use crate::services::{PROGRAM_ENDED_TAG, PROGRAM_KILLED_TAG};
 use tidings::registry::DRAIN_TIMED_OUT_TAG;
+use tidings_agent_base::catalog::outages::{ScopedServiceName, ServiceOutages, is_draining};
+use tidings_agent_base::services::{PROGRAM_ENDED_TAG, PROGRAM_KILLED_TAG};
 use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};

@@ -11,13 +11,13 @@ use super::json::{self, ok};
 use super::other_members::change_instance;
 use super::types::{OneRegistrationJson, RegistrationPatchJson};
 use super::write::{check_range, read};
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
-use crate::http::request_json::RequestJson;
-use crate::services::LocalServices;
-use crate::services::owner::InstanceChange;
+use crate::state::HttpState;
 use tidings::driver::operator::InstanceEdit;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::LocalServices;
+use tidings_agent_base::services::owner::InstanceChange;
 use tidings_core::records::limits::WEIGHT_MAX;
 use tidings_core::records::{InstanceStatus, Key};
 
@@ -37,7 +37,7 @@ pub(super) async fn at_any_member(
 }
 
 /// Changes an instance that is registered at this agent.
-pub(in crate::api) async fn here(services: &LocalServices, id: &str, said: Value) -> Result<Response, ErrorResponse> {
+pub(crate) async fn here(services: &LocalServices, id: &str, said: Value) -> Result<Response, ErrorResponse> {
     let local = services.edit(Key::from(id), edit(said)?).await?;
     Ok(ok(&OneRegistrationJson { registration: json::local_instance(&local) }))
 }

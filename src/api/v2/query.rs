@@ -5,12 +5,12 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 
 use super::V2Api;
-use crate::api::state::HttpState;
-use crate::api::warning_log::shortened;
-use crate::catalog::regions::{UnknownRegion, region_named};
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::{BlockingQuery, QueryString, WAIT_DEFAULT, WAIT_MAX, parse_duration};
+use crate::state::HttpState;
+use crate::warning_log::shortened;
 use tidings::select::Filter;
+use tidings_agent_base::catalog::regions::{UnknownRegion, region_named};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::{BlockingQuery, QueryString, WAIT_DEFAULT, WAIT_MAX, parse_duration};
 use tidings_core::view::ServiceInstance;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 

@@ -25,14 +25,13 @@ use super::types::{
     ServicesJson, SettingJson, StatsJson, ViewJson, millis,
 };
 use super::{V2Api, member as find};
-use crate::api::state::HttpState;
-use crate::catalog::index::WatchedSubject;
-use crate::catalog::listing::{ListedInstance, listed};
-use crate::catalog::memo::json_text;
-use crate::catalog::packed::unpack_by_member;
-use crate::catalog::summaries::PartSummary;
-use crate::http::error_response::{ErrorResponse, check_service, versioned_text, with_type};
-use crate::http::query::QueryString;
+use crate::state::HttpState;
+use tidings_agent_base::catalog::index::WatchedSubject;
+use tidings_agent_base::catalog::listing::{ListedInstance, listed};
+use tidings_agent_base::catalog::memo::json_text;
+use tidings_agent_base::catalog::packed::unpack_by_member;
+use tidings_agent_base::http::error_response::{ErrorResponse, check_service, versioned_text, with_type};
+use tidings_agent_base::http::query::QueryString;
 use tidings_client::output::calls::called_len;
 use tidings_client::output::calls::failover_region;
 use tidings_core::membership::MemberState;
@@ -157,8 +156,6 @@ pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result
     let outages = (!outages.is_empty() || services.iter().any(|row| row.healthy == 0)).then_some(outages);
     Ok(with_index(index, &ServicesJson { stale, services, outages }))
 }
-
-impl PartSummary for ServiceSummaryJson {}
 
 fn summary(part: &Arc<Service>) -> ServiceSummaryJson {
     let mut summary = ServiceSummaryJson {

@@ -7,7 +7,7 @@ use axum::response::Response;
 
 use super::json::ok;
 use super::types::{ExportJson, ImporterJson, SourceJson, SourcesJson};
-use crate::api::state::HttpState;
+use crate::state::HttpState;
 use tidings::driver::unix_ms;
 use tidings::registry::{ImporterStatus, SourceStatus};
 

@@ -9,11 +9,11 @@ use axum::response::Response;
 use super::json::ok;
 use super::types::{TagsChangeJson, TagsJson, TagsReplacementJson};
 use super::write::read;
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
-use crate::http::request_json::RequestJson;
+use crate::state::HttpState;
 use tidings::registry::ChangeTagsError;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
+use tidings_agent_base::http::request_json::RequestJson;
 use tidings_core::records::MemberTags;
 
 pub(super) async fn show(State(http): State<Arc<HttpState>>) -> Response {

@@ -9,10 +9,10 @@ use serde_json::Value;
 use super::json::{ok, record};
 use super::types::{WithheldChoiceJson, WithheldEntryJson, WithheldFailureJson, WithheldJson, WithheldOutcomeJson};
 use super::write::read;
-use crate::api::state::HttpState;
-use crate::http::error_response::ErrorResponse;
-use crate::http::request_json::RequestJson;
-use crate::services::withheld::{WithheldAction, WithheldChoice, WithheldEntry};
+use crate::state::HttpState;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::withheld::{WithheldAction, WithheldChoice, WithheldEntry};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Key;
 

@@ -19,15 +19,17 @@ use super::types::{
     MemberKeysJson, REGISTRATIONS_MAX, RegistrationRequestJson, RegistrationsJson, UnconfirmedJson, WeightJson, millis,
 };
 use super::{JOIN_WAIT, addresses, drain_all, join_addresses};
-use crate::api::state::HttpState;
-use crate::checks::{AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, TlsVerification, UdpCheck};
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
-use crate::http::request_json::RequestJson;
-use crate::services::owner::InstanceChange;
-use crate::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
-use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
+use crate::state::HttpState;
+use tidings::registry::{ClusterKey, Drained, KeyId, KeyInfo, KeysStatus};
 use tidings::trust::rotate::KeysError;
+use tidings_agent_base::checks::{
+    AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, TlsVerification, UdpCheck,
+};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::owner::InstanceChange;
+use tidings_agent_base::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
 use tidings_core::identity::IdentityRight;
 use tidings_core::own::FieldChange;
 use tidings_core::records::limits::WEIGHT_MAX;
@@ -377,27 +379,6 @@ pub(super) async fn join(
     let addresses = addresses(&http, &targets).await?;
     let joined = join_addresses(&http, addresses.clone(), wait).await?;
     Ok(ok(&JoinedJson { addresses, joined }))
-}
-
-impl From<KeysError> for ErrorResponse {
-    fn from(error: KeysError) -> Self {
-        match error {
-            KeysError::Stopped(reason) => reason.into(),
-            KeysError::NoKey | KeysError::NotProven | KeysError::Ring(_) => {
-                Self::new(StatusCode::CONFLICT, error.to_string())
-            }
-            error => Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
-        }
-    }
-}
-
-impl From<KeyConfirmationError> for ErrorResponse {
-    fn from(error: KeyConfirmationError) -> Self {
-        match error {
-            KeyConfirmationError::Keys(error) => error.into(),
-            error => Self::new(StatusCode::CONFLICT, error.to_string()),
-        }
-    }
 }
 
 fn keys_response(status: &KeysStatus) -> Response {

@@ -27,10 +27,10 @@ use self::built_endpoints::BuiltEndpoints;
 use self::messages::{DeltaDiscoveryRequest, DiscoveryRequest};
 use self::session::{XDS_NAMES_MAX, XdsProblem, XdsRequest, XdsSession};
 use super::state::HttpState;
-use crate::catalog::changes::ChangeCursor;
-use crate::connections::ClientOrigin;
-use crate::http::config::HTTP_LOG;
-use crate::http::grpc::{self, GrpcStream};
+use tidings_agent_base::catalog::changes::ChangeCursor;
+use tidings_agent_base::connections::ClientOrigin;
+use tidings_agent_base::http::config::HTTP_LOG;
+use tidings_agent_base::http::grpc::{self, GrpcStream};
 
 /// gRPC sends call credentials only over TLS, and quotes a node's id in its errors. So the token is in the metadata.
 const TOKEN_KEY: &str = "tidings_token";
@@ -74,9 +74,12 @@ async fn call<R: XdsRequest>(
         Some(_) if !origin.has_certificate => "xDS needs a client certificate of the authority in --xds-client-ca",
         None if !origin.is_loopback => "xDS serves only clients on loopback; start the agent with --xds-client-ca",
         _ => {
-            return grpc::stream(http.transport(), body, crate::http::BODY_BYTES_MAX, |stream| {
-                serve::<R>(http, built, clients, stream)
-            });
+            return grpc::stream(
+                http.transport(),
+                body,
+                tidings_agent_base::http::request_json::BODY_BYTES_MAX,
+                |stream| serve::<R>(http, built, clients, stream),
+            );
         }
     };
     http.counters.forbidden.fetch_add(1, Ordering::Relaxed);

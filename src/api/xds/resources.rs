@@ -14,9 +14,9 @@ use super::messages::{
     UseDownstreamHttpConfig, VirtualHost, XdsAddress, XdsCluster, XdsEndpoint, XdsLocality, XdsSocketAddress,
     XdsTcpKeepalive, extension,
 };
-use crate::catalog::changes::Topic;
-use crate::catalog::listing::listed;
-use crate::catalog::regions::{by_priority, region_of};
+use tidings_agent_base::catalog::changes::Topic;
+use tidings_agent_base::catalog::listing::listed;
+use tidings_agent_base::catalog::regions::{by_priority, region_of};
 use tidings_core::ledger::metadata::zone_of_instance;
 use tidings_core::records::{Host, InstanceStatus, check_name};
 use tidings_core::view::scope::LookupScope;

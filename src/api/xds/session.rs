@@ -16,7 +16,7 @@ use super::messages::{
 };
 pub use super::resources::ResourceType;
 use super::resources::{ALL_ROUTES, ResourceSource, is_listed_service};
-use crate::catalog::changes::{ChangedServices, Topic};
+use tidings_agent_base::catalog::changes::{ChangedServices, Topic};
 use tidings_core::records::limits::NAME_BYTES_MAX;
 use tidings_core::view::ViewReader;
 

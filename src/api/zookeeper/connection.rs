@@ -14,9 +14,9 @@ use super::replies::{ErrorCode, ZooKeeperReply, write_reply};
 use super::watches::{UNSENT_EVENT_BYTES_MAX, WatcherId};
 use super::wire::{MalformedFrame, ZooKeeperRequest};
 use super::writes::TreeWrite;
-use crate::connections::ClientConnection;
-use crate::http::auth::{TOKEN_BYTES_MAX, TokenScope};
-use crate::http::listener::AcceptedStream;
+use tidings_agent_base::connections::ClientConnection;
+use tidings_agent_base::http::auth::{TOKEN_BYTES_MAX, TokenScope};
+use tidings_agent_base::http::listener::AcceptedStream;
 
 /// A busy client renews its session at most this often within its timeout. An idle one pings three times.
 const RENEWALS_PER_TIMEOUT: u32 = 8;

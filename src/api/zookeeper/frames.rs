@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 
-use crate::http::counters::HttpCounters;
-use crate::http::listener::ClientStream;
-use crate::http::unfinished::UnfinishedBody;
+use tidings_agent_base::http::counters::HttpCounters;
+use tidings_agent_base::http::listener::ClientStream;
+use tidings_agent_base::http::unfinished::UnfinishedBody;
 
 /// Maximum size of a frame, as in ZooKeeper.
 pub(super) const FRAME_BYTES_MAX: usize = 1024 * 1024;

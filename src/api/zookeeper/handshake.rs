@@ -10,7 +10,7 @@ use super::frames::FrameStream;
 use super::replies::write_connected;
 use super::session_id::{SessionPassword, SessionZxid, id_of, new_password};
 use super::wire::ConnectRequest;
-use crate::services::session::{Renewal, SessionError, SessionTerms};
+use tidings_agent_base::services::session::{Renewal, SessionError, SessionTerms};
 
 /// The timeouts of sessions, as in ZooKeeper with its usual tick of 2 s.
 const TIMEOUT_MIN_MS: i32 = 4_000;
@@ -19,7 +19,8 @@ const TIMEOUT_MAX_MS: i32 = 40_000;
 /// Longest time until the first frame.
 const CONNECT_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// The session of a connection. [`Sessions`](crate::services::session::Sessions) knows it only once it has had a node.
+/// The session of a connection. [`Sessions`](tidings_agent_base::services::session::Sessions) knows it only
+/// once it has had a node.
 pub(super) struct ConnectedSession {
     pub(super) terms: SessionTerms,
     pub(super) zxid: SessionZxid,

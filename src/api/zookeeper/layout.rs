@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use crate::formats::dubbo::{DubboRole, is_provider, provider_url};
-use crate::formats::prefixes::{PrefixRule, PrefixTable, ValueFormat};
-use crate::services::dubbo_mapping::MappedName;
+use tidings_agent_base::formats::dubbo::{DubboRole, is_provider, provider_url};
+use tidings_agent_base::formats::prefixes::{PrefixRule, PrefixTable, ValueFormat};
+use tidings_agent_base::services::dubbo_mapping::MappedName;
 use tidings_core::records::Instance;
 
 /// Maximum size of a path, in bytes. A URL of Dubbo lists all methods of its interface.

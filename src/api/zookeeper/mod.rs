@@ -27,9 +27,9 @@ use self::replies::ErrorCode;
 use self::tree::SharedTree;
 use super::state::HttpState;
 use super::warning_log::{WarningLog, shortened};
-use crate::http::listener::PortProtocol;
-use crate::services::dubbo_mapping::DubboMapping;
-use crate::services::session::Sessions;
+use tidings_agent_base::http::listener::PortProtocol;
+use tidings_agent_base::services::dubbo_mapping::DubboMapping;
+use tidings_agent_base::services::session::Sessions;
 use tidings_core::ledger::IdSpace;
 
 /// Starts the tasks of the API. Must be called within a tokio runtime.

@@ -6,11 +6,11 @@ use data_encoding::BASE64;
 use serde_json::Value;
 
 use super::layout::{InstancePlace, PathPlace, TreeLayout, is_valid_path, url_decoded};
-use crate::catalog::metadata::{ZOOKEEPER, ZOOKEEPER_DATA, ZOOKEEPER_PATH, id_for, set_metadata};
-use crate::formats::dubbo::instance_of_url;
-use crate::formats::json_body::{JsonBody, as_text};
-use crate::formats::prefixes::PrefixTable;
-use crate::formats::stored_value;
+use tidings_agent_base::catalog::metadata::{ZOOKEEPER, ZOOKEEPER_DATA, ZOOKEEPER_PATH, id_for, set_metadata};
+use tidings_agent_base::formats::dubbo::instance_of_url;
+use tidings_agent_base::formats::json_body::{JsonBody, as_text};
+use tidings_agent_base::formats::prefixes::PrefixTable;
+use tidings_agent_base::formats::stored_value;
 use tidings_core::records::{Instance, InstanceStatus};
 
 /// Maximum size of the data of a node, in bytes.

@@ -6,7 +6,7 @@ use super::replies::{ErrorCode, NodeEvent, ReplyBody, ZooKeeperReply};
 use super::tree::NodeTree;
 use super::watches::WatcherId;
 use super::wire::{EarlierWatch, NodePart, ReadRequest, WatchKind};
-use crate::catalog::lazy_store::LazyStore;
+use crate::lazy_store::LazyStore;
 
 /// One read of one connection.
 pub(super) struct TreeRead<'a> {

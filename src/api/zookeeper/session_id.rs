@@ -3,7 +3,7 @@
 use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom as _, SystemRandom};
 
-use crate::services::session::SessionId;
+use tidings_agent_base::services::session::SessionId;
 
 pub(super) type SessionPassword = [u8; 16];
 

@@ -10,13 +10,13 @@ use super::replies::NodeEvent;
 use super::tree_node::{NodeContent, TreeNode, zxid_at};
 use super::watches::WatchTable;
 use super::weighted::{shows_weight, weighted_path};
-use crate::api::state::HttpState;
-use crate::catalog::changes::{Changes, Topic};
-use crate::catalog::lazy_store::{DerivedEntry, EntryStore, LazyStore};
-use crate::catalog::listing::{ListedInstance, has_lost_its_lease};
-use crate::catalog::packed::UnpackedCopy;
-use crate::services::dubbo_mapping::DubboMapping;
+use crate::lazy_store::{DerivedEntry, EntryStore, LazyStore};
+use crate::state::HttpState;
 use tidings::driver::unix_ms;
+use tidings_agent_base::catalog::changes::{Changes, Topic};
+use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease};
+use tidings_agent_base::catalog::packed::UnpackedCopy;
+use tidings_agent_base::services::dubbo_mapping::DubboMapping;
 use tidings_core::view::ViewReader;
 
 /// Maximum number of empty folders that their parents list.
@@ -267,8 +267,8 @@ fn has_its_node(listed: &ListedInstance<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::formats::prefixes::PrefixTable;
     use tidings::select::discovery::{Discovery as _, InMemory};
+    use tidings_agent_base::formats::prefixes::PrefixTable;
     use tidings_core::records::Instance;
 
     fn tree() -> LazyStore<NodeTree> {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::node::NodeHead;
 use super::replies::NodeStat;
 use super::weighted::{shown_data, shown_version};
-use crate::catalog::metadata::operator_weight;
-use crate::formats::prefixes::ValueFormat;
+use tidings_agent_base::catalog::metadata::operator_weight;
+use tidings_agent_base::formats::prefixes::ValueFormat;
 use tidings_core::records::PackedInstance;
 
 /// A zxid is a time, so that it goes on growing after a restart. This many changes fit into a millisecond.

@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 use super::layout::split_path;
 use super::replies::{NodeEvent, write_event};
 use super::wire::WatchKind;
-use crate::http::counters::HttpCounters;
+use tidings_agent_base::http::counters::HttpCounters;
 
 /// Maximum number of watches on one connection.
 const CONNECTION_WATCHES_MAX: usize = 65_536;

@@ -2,9 +2,9 @@
 
 use super::layout::{split_path, url_decoded, url_encoded};
 use super::node::{EphemeralNode, NodeHead};
-use crate::catalog::metadata::operator_weight;
-use crate::formats::dubbo::{is_provider, url_with_weight};
-use crate::formats::stored_value::{carries_weight, with_operator_weight};
+use tidings_agent_base::catalog::metadata::operator_weight;
+use tidings_agent_base::formats::dubbo::{is_provider, url_with_weight};
+use tidings_agent_base::formats::stored_value::{carries_weight, with_operator_weight};
 use tidings_core::records::Instance;
 
 /// A weight is added to the version above this many bits, so that no write of the client leads to the same version.

@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 use tidings::net::advertise::Advertise;
-use tidings_agent::checks::Check;
-use tidings_agent::http::body::JsonBody;
-use tidings_agent::http::{consul_check, consul_check_ignored, consul_service};
-use tidings_agent::services::ServiceDefinition;
+use tidings_agent_api::consul::{consul_check, consul_check_ignored, consul_service};
+use tidings_agent_base::checks::Check;
+use tidings_agent_base::formats::json_body::JsonBody;
+use tidings_agent_base::services::ServiceDefinition;
 use tidings_core::text_file::read_text_file;
 
 use self::tables::{check_table, service_table};
@@ -381,9 +381,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::Cli;
-    use crate::cli::settings::config_file::ConfigFile;
-    use crate::cli::settings::setting;
+    use crate::Cli;
+    use crate::settings::config_file::ConfigFile;
+    use crate::settings::setting;
     use tidings_client::spec;
 
     /// Imports these files for a machine with the address 10.0.0.5.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use tidings_agent::checks::{Check, CheckKind, INTERVAL, Level, TIMEOUT, TlsVerification};
-use tidings_agent::services::ServiceDefinition;
+use tidings_agent_base::checks::{Check, CheckKind, INTERVAL, Level, TIMEOUT, TlsVerification};
+use tidings_agent_base::services::ServiceDefinition;
 use tidings_core::records::Instance;
 
 /// The table of a service, without its checks, in the configuration file.

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use tidings::driver::operator::TokenRule;
 use tidings::registry::Registry;
-use tidings_agent::dns::DnsServer;
-use tidings_agent::fallback::Fallback;
-use tidings_agent::server::HttpServer;
-use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices};
-use tidings_agent::sources::Sources;
+use tidings_agent_api::server::HttpServer;
+use tidings_agent_base::dns::DnsServer;
+use tidings_agent_base::fallback::Fallback;
+use tidings_agent_base::services::{ExistingInstance, LocalServiceError, LocalServices};
+use tidings_agent_base::sources::Sources;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::scope::LookupScope;
 
-use crate::cli::settings::node_args::NodeArgs;
-use crate::cli::settings::validate::{MemberPlan, ServerPlans};
-use crate::cli::settings::{dns, http};
+use crate::settings::node_args::NodeArgs;
+use crate::settings::validate::{MemberPlan, ServerPlans};
+use crate::settings::{dns, http};
 use tidings_client::exit::{CliFailure, Exit};
 
 /// Longest time that a member may take to leave the cluster.

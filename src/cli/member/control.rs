@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidings::registry::{Drained, KeyError, Registry};
-use tidings_agent::checks::{CheckOutcome, Level};
-use tidings_agent::compat::lines::TranslatedCommand;
-use tidings_agent::dns::{DnsCountersHandle, DnsStats};
-use tidings_agent::services::{
+use tidings_agent_base::checks::{CheckOutcome, Level};
+use tidings_agent_base::dns::{DnsCountersHandle, DnsStats};
+use tidings_agent_base::services::{
     ExistingInstance, LocalServiceError, LocalServices, Maintenance, Origin, ServiceDefinition,
 };
+use tidings_client::compat::lines::TranslatedCommand;
 use tidings_core::grammar::split_words;
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, Key, MemberTags, TagError};
 use tokio::sync::mpsc;
 
-use crate::cli::keys::{self, KeysCommand};
-use crate::cli::parse_span;
+use crate::keys::{self, KeysCommand};
+use crate::parse_span;
 use tidings_client::exit::{CliFailure, Exit, chain};
 use tidings_client::output::jsonl::{self, OwnMember};
 use tidings_client::output::view::ShownView;

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use clap::Arg;
 use tidings::host::machine::{DEFAULT_CLUSTER, host_name};
-use tidings_agent::http::ConfigEntry;
+use tidings_agent_base::http::config::ConfigEntry;
 use tokio::time::{sleep, timeout};
 
 use super::agent::AgentServers;
 use super::node;
-use crate::cli::settings::config::{self, MemberSettings};
-use crate::cli::settings::node_args::{GOSSIP, NodeArgs, is_in_use};
+use crate::settings::config::{self, MemberSettings};
+use crate::settings::node_args::{GOSSIP, NodeArgs, is_in_use};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::Output;
 use tidings_client::output::jsonl::OwnMember;
@@ -211,7 +211,7 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::cli::{Cli, CliCommand};
+    use crate::{Cli, CliCommand};
 
     /// What [`join_neighbour`] returns if `--bind` has this value and origin, and the arguments after that.
     async fn join(bind: SocketAddr, origin: &str) -> (Option<SocketAddr>, Option<TcpListener>, NodeArgs) {

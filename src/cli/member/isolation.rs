@@ -6,7 +6,7 @@ use tidings_core::view::Status;
 use tokio::time::Instant;
 
 use super::agent::Agent;
-use crate::cli::settings::isolation::LOOK_EVERY;
+use crate::settings::isolation::LOOK_EVERY;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// Waits until the agent has been without the other members for `limit`, without a break; forever if it is `None`.

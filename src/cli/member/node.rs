@@ -7,9 +7,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tidings::host::signals::Hangup;
 use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
-use tidings_agent::dns::{DnsCountersHandle, DnsServer};
-use tidings_agent::log::flush_log;
-use tidings_agent::server::HttpServer;
+use tidings_agent_api::server::HttpServer;
+use tidings_agent_base::dns::{DnsCountersHandle, DnsServer};
+use tidings_client::log::flush_log;
 use tidings_core::view::{Status, StopReason};
 use tokio::time::MissedTickBehavior;
 
@@ -20,11 +20,11 @@ use super::notify::{Notify, ProcessLifetime};
 use super::reload::{NodeSettings, ReloadTarget};
 use super::reload_triggers::ReloadTriggers;
 use super::restart::{self, EndSignals, Ending};
-use crate::cli::settings::config::MemberSettings;
+use crate::settings::config::MemberSettings;
 #[cfg(unix)]
-use crate::cli::settings::data_dir_user::{DataDirUser, note_user_of};
-use crate::cli::settings::node_args::{ControlFrom, NodeArgs};
-use crate::cli::settings::validate::validate;
+use crate::settings::data_dir_user::{DataDirUser, note_user_of};
+use crate::settings::node_args::{ControlFrom, NodeArgs};
+use crate::settings::validate::validate;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::jsonl::{self, OwnMember};
 use tidings_client::output::printer::{PrintMode, Printer, REDRAW_EVERY};

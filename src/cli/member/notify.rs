@@ -11,6 +11,8 @@ use tidings_core::membership::MemberState;
 use tidings_core::view::Status;
 use tokio::task::JoinHandle;
 
+use crate::CLI_LOG;
+
 /// Interval for updates of the status text.
 const STATUS_EVERY: Duration = Duration::from_secs(2);
 
@@ -79,7 +81,7 @@ impl Drop for Notify {
 
 fn send(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
-        tracing::warn!("cannot notify the service manager: {error}");
+        tracing::warn!(target: CLI_LOG, "cannot notify the service manager: {error}");
     }
 }
 

@@ -8,18 +8,19 @@ use std::time::Duration;
 
 use tidings::trust::expiry::CertificateEnd;
 use tidings::trust::tls::{PemError, certificates};
-use tidings_agent::http::auth::Tokens;
-use tidings_agent::server::HttpServer;
-use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
+use tidings_agent_api::server::HttpServer;
+use tidings_agent_base::http::auth::Tokens;
+use tidings_agent_base::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Key, MemberTags};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, timeout};
 
-use crate::cli::settings::config::{self, MemberSettings, Values};
-use crate::cli::settings::node_args::{NodeArgs, instance_id};
-use crate::cli::settings::validate::{check_changeable, validate};
-use crate::cli::{Cli, CliCommand, set_log_level};
+use crate::CLI_LOG;
+use crate::settings::config::{self, MemberSettings, Values};
+use crate::settings::node_args::{NodeArgs, instance_id};
+use crate::settings::validate::{check_changeable, validate};
+use crate::{Cli, CliCommand, set_log_level};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::reloaded::Reloaded;
 use tidings_client::spec::tags;
@@ -211,7 +212,7 @@ impl NodeSettings {
         match self.read_in_time(move || read().map_err(|error| CliFailure::caused(Exit::Failed, &error))).await {
             Ok(end) if end == services.registry().seam().certificate_end() => {}
             Ok(_) => reloaded.needs_restart.push(name),
-            Err(error) => tracing::warn!("a restart would fail: {error}"),
+            Err(error) => tracing::warn!(target: CLI_LOG, "a restart would fail: {error}"),
         }
     }
 

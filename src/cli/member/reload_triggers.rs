@@ -1,7 +1,7 @@
 //! What starts a reload of the configuration: SIGHUP, or `consul reload`.
 
 use tidings::host::signals::Hangup;
-use tidings_agent::server::HttpServer;
+use tidings_agent_api::server::HttpServer;
 use tokio::sync::{mpsc, oneshot};
 
 /// The sources of reloads.

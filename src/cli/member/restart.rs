@@ -6,7 +6,8 @@ use tidings::host::signals::Signals;
 use tidings::registry::Registry;
 use tidings_core::effect::UnconfirmedReason;
 
-use crate::cli::settings::node_args::NodeArgs;
+use crate::CLI_LOG;
+use crate::settings::node_args::NodeArgs;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// The value of `--restart-timeout` if it is not given.
@@ -55,7 +56,7 @@ pub(crate) fn back_within(args: &NodeArgs) -> Option<Duration> {
         return None;
     }
     if args.data_dir.is_none() {
-        tracing::warn!("a restart keeps the services only with --data-dir; draining as for a stop");
+        tracing::warn!(target: CLI_LOG, "a restart keeps the services only with --data-dir; draining as for a stop");
         return None;
     }
     Some(timeout)
@@ -64,11 +65,13 @@ pub(crate) fn back_within(args: &NodeArgs) -> Option<Duration> {
 /// Announces the restart, and leaves the cluster.
 pub(crate) async fn leave(registry: &Registry, within: Duration) -> Result<(), CliFailure> {
     let delivery = registry.seam().announce_restart(within).await?;
-    tracing::info!("restarting; {} members keep the services for up to {within:?}", delivery.confirmed);
+    tracing::info!(target: CLI_LOG,
+        "restarting; {} members keep the services for up to {within:?}", delivery.confirmed);
     let silent = delivery.unconfirmed.iter().filter(|member| member.reason == UnconfirmedReason::Silent);
     let silent: Vec<&str> = silent.map(|member| &*member.name).collect();
     if !silent.is_empty() {
-        tracing::warn!("{} did not confirm the restart, and may drop the services until it is over", silent.join(", "));
+        tracing::warn!(target: CLI_LOG,
+            "{} did not confirm the restart, and may drop the services until it is over", silent.join(", "));
     }
     registry.leave().await.map_err(|error| CliFailure::caused(Exit::Failed, &error))
 }

@@ -8,10 +8,10 @@ use std::ffi::OsString;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
+use crate::compat;
 use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use tidings::store::saved_cluster;
-use tidings_agent::compat;
-use tidings_agent::http::ConfigEntry;
+use tidings_agent_base::http::config::ConfigEntry;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::settings::profile::Profile;
 use tidings_core::settings::{SETTINGS, Setting};
@@ -22,8 +22,8 @@ use super::merge::{MergedArguments, entry_key, parse_flags};
 use super::setting::{is_boolean, is_list, key, settings, without_secrets};
 use super::spelling::variable;
 use super::validate::validate;
-use crate::cli::member::dev::with_default_name;
-use crate::cli::{Cli, CliCommand};
+use crate::member::dev::with_default_name;
+use crate::{Cli, CliCommand};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::table::ESTIMATE_NOTE;
 
@@ -233,7 +233,7 @@ fn protocol_setting_lines(merged: &MergedArguments, matches: &ArgMatches) -> Res
     let profile = matches.get_one::<Profile>("profile").copied().unwrap_or_default();
     let detect_within = matches.get_one("detect_within").copied();
     let texts: Vec<&String> = matches.get_many("tuning").into_iter().flatten().collect();
-    let tuning = compat::arguments::settings(&texts).and_then(|explicit| profile.settings(detect_within, &explicit));
+    let tuning = compat::settings(&texts).and_then(|explicit| profile.settings(detect_within, &explicit));
     let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
     let line = |setting: &Setting| {
         let sets_it = |entry: &OsString| entry_key("tuning", &entry.to_string_lossy(), "") == setting.name;

@@ -73,7 +73,6 @@ impl ConfigFile {
 }
 
 /// For fuzzing: whether `text` is a valid configuration file.
-#[cfg(fuzzing)]
 pub(crate) fn reads(text: &str, command: impl FnOnce() -> clap::Command) -> bool {
     static SETTINGS: std::sync::OnceLock<Vec<Arg>> = std::sync::OnceLock::new();
     ConfigFile::parse(Path::new("tidings.toml"), text, SETTINGS.get_or_init(|| super::setting::settings(&command())))
@@ -318,8 +317,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::cli::Cli;
-    use crate::cli::settings::setting::settings;
+    use crate::Cli;
+    use crate::settings::setting::settings;
 
     fn parsed(text: &str) -> Result<ConfigFile, String> {
         ConfigFile::parse(Path::new("t.toml"), text, &settings(&Cli::command()))
@@ -378,7 +377,7 @@ mod tests {
         assert_eq!(checks(0).len(), 1);
         let [http, command] = &checks(1)[..] else { panic!("two checks") };
         assert_eq!((http.interval, http.kind.as_str()), (Duration::from_secs(2), "http"));
-        let tidings_agent::checks::CheckKind::Http(asked) = &http.kind else { panic!("an HTTP check") };
+        let tidings_agent_base::checks::CheckKind::Http(asked) = &http.kind else { panic!("an HTTP check") };
         assert_eq!((asked.url.as_str(), asked.headers["A"][0].as_str()), ("http://h/x,y", "b c"));
         assert!(format!("{:?}", command.kind).contains("\"a b\""));
         let error = parsed("[[service]]\nname = \"w\"\naddr = \"h:1\"\n[[service.check]]\ntarget = \"tcp:h\"\n");

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidings::registry::Registry;
-use tidings_agent::dns::{
+use tidings_agent_base::dns::{
     DnsServer, DnsServerConfig, DomainError, EmptyServiceResponse, RATE_DEFAULT, RECURSORS_MAX, ServiceTtls, TtlsError,
     UDP_BYTES_DEFAULT,
 };
 use tidings_core::grammar::parse_socket_addr;
 
-use crate::cli::parse_span;
+use crate::CLI_LOG;
+use crate::parse_span;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// The port of `--dns` if its address has none.
@@ -156,6 +157,6 @@ impl DnsArgs {
 /// Starts the DNS server.
 pub(crate) fn open(registry: &Registry, config: DnsServerConfig) -> Result<DnsServer, CliFailure> {
     let dns = DnsServer::open(registry, config).map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
-    tracing::info!("serving DNS at {}", dns.addr());
+    tracing::info!(target: CLI_LOG, "serving DNS at {}", dns.addr());
     Ok(dns)
 }

@@ -6,16 +6,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidings::trust::tls;
-use tidings_agent::checks::{CHECK_SPAN_MAX, SPAN_MIN};
-use tidings_agent::http::ConfigEntry;
-use tidings_agent::http::auth::{Tokens, TokensError};
-use tidings_agent::http::prefixes::{PrefixRule, PrefixTable};
-use tidings_agent::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
-use tidings_agent::services::LocalServices;
+use tidings_agent_api::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
+use tidings_agent_base::checks::{CHECK_SPAN_MAX, SPAN_MIN};
+use tidings_agent_base::formats::prefixes::{PrefixRule, PrefixTable};
+use tidings_agent_base::http::auth::{Tokens, TokensError};
+use tidings_agent_base::http::config::ConfigEntry;
+use tidings_agent_base::services::LocalServices;
+use tidings_agent_base::sources::DATACENTER_DEFAULT;
 use tidings_core::grammar::parse_socket_addr;
 use tidings_core::records::check_name;
 
-use crate::cli::parse_span;
+use crate::CLI_LOG;
+use crate::parse_span;
 use tidings_client::HTTP_PORT;
 use tidings_client::exit::{CliFailure, Exit};
 
@@ -64,7 +66,7 @@ pub(crate) struct HttpArgs {
     http_key: Option<PathBuf>,
 
     /// The name of this cluster's region: for peers, in the API /v1, and in DNS names such as web.service.dc1.tidings
-    #[arg(long, env = "TIDINGS_DATACENTER", value_name = "NAME", default_value = tidings_agent::sources::DATACENTER_DEFAULT)]
+    #[arg(long, env = "TIDINGS_DATACENTER", value_name = "NAME", default_value = DATACENTER_DEFAULT)]
     datacenter: String,
 
     /// A service that must exist, in any namespace; repeatable or comma-separated, at most 1,000
@@ -200,10 +202,10 @@ impl HttpArgs {
 /// Starts the HTTP server.
 pub(crate) fn open(services: LocalServices, config: HttpServerConfig) -> Result<HttpServer, CliFailure> {
     let http = HttpServer::open(services, config).map_err(|error| refused(&error))?;
-    tracing::info!("serving HTTP at {}", http.url());
-    http.local_addr().inspect(|addr| tracing::info!("serving local HTTP at http://{addr}"));
+    tracing::info!(target: CLI_LOG, "serving HTTP at {}", http.url());
+    http.local_addr().inspect(|addr| tracing::info!(target: CLI_LOG, "serving local HTTP at http://{addr}"));
     for (api, addr) in [("ZooKeeper", http.zookeeper_addr()), ("Nacos", http.nacos_addr())] {
-        addr.inspect(|addr| tracing::info!("serving {api} at {addr}"));
+        addr.inspect(|addr| tracing::info!(target: CLI_LOG, "serving {api} at {addr}"));
     }
     Ok(http)
 }

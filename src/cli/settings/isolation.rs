@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidings_core::records::Instance;
 
-use crate::cli::parse_span;
+use crate::parse_span;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::spec;
 

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use tidings_agent::sources::{Kubeconfig, KubernetesImport, SourceAccess, SourceError, SourceUrl};
+use tidings_agent_base::sources::{Kubeconfig, KubernetesImport, SourceAccess, SourceError, SourceUrl};
 
 use super::spelling::variable;
 use tidings_client::exit::{CliFailure, Exit};

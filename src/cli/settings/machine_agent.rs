@@ -11,8 +11,8 @@ use tidings_core::grammar::parse_socket_addr;
 use super::data_dir_user::is_of_agent;
 use super::merge::MergedArguments;
 use super::node_args::{is_in_use, parse_bind};
-use crate::cli::settings::config_file::ConfigFile;
-use crate::cli::settings::config_location::{default_places, find};
+use crate::settings::config_file::ConfigFile;
+use crate::settings::config_location::{default_places, find};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::print_to_stderr;
 

@@ -4,16 +4,16 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 
+use crate::compat;
 use clap::builder::ValueParser;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
-use tidings_agent::compat;
 
 use super::config_file::ConfigFile;
 use super::node_args::instance_id;
 use super::setting::{is_boolean, is_list, is_switch, is_table};
 use super::{isolation, spelling};
-use crate::cli::hints;
+use crate::hints;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::spec;
 
@@ -226,7 +226,7 @@ pub(crate) fn entry_key(id: &str, entry: &str, member: &str) -> String {
             spec::parse_service(entry).ok().map(|definition| instance_id(&definition.instance, member).to_string())
         }
         "fallback" => isolation::parse_fixed(entry).ok().map(|instance| instance.id.to_string()),
-        "tuning" => compat::arguments::setting_name(entry).map(str::to_owned),
+        "tuning" => compat::setting_name(entry).map(str::to_owned),
         "map_prefix" => entry.split_whitespace().next().map(str::to_owned),
         "dns_ttl" => Some(key.to_ascii_lowercase()),
         _ => None,

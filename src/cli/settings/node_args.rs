@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::compat;
 use tidings::MemberTags;
 use tidings::host::machine::DEFAULT_GOSSIP;
 use tidings::registry::{Advertise, Builder, JoinPolicyKind, MemberOptions, Registry, Target, TargetError};
 use tidings::store::recorder::RECORDING_BYTES_MAX;
-use tidings_agent::compat;
-use tidings_agent::services::ServiceDefinition;
+use tidings_agent_base::services::ServiceDefinition;
 use tidings_core::grammar::parse_socket_addr;
 use tidings_core::node::RESTART_WAIT_MAX;
 use tidings_core::records::{Instance, InstanceError, Key, check_name};
@@ -25,8 +25,8 @@ use super::isolation::IsolationArgs;
 use super::kubernetes::KubernetesArgs;
 use super::other_registries::OtherRegistryArgs;
 use super::sources::RegionArgs;
-use crate::cli::keys::KeyArgs;
-use crate::cli::parse_span;
+use crate::keys::KeyArgs;
+use crate::parse_span;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::printer::PrintMode;
 use tidings_client::spec::{self, check, tags};
@@ -203,7 +203,7 @@ pub(crate) struct NodeArgs {
     /// table `tuning`. `tidings-sim tune` checks whether they meet your requirements. Use the same values for all
     /// members.
     #[arg(long, env = "TIDINGS_TUNING", value_name = "NAME=VALUE", value_delimiter = ',')]
-    #[arg(value_parser = compat::arguments::check_setting, help_heading = PROTOCOL)]
+    #[arg(value_parser = compat::check_setting, help_heading = PROTOCOL)]
     tuning: Vec<String>,
 
     /// How often a canary is sent, an empty update that measures how long gossip takes to reach all members; 0s for
@@ -290,7 +290,7 @@ impl NodeArgs {
 
     /// Returns a builder for the member without its keys, and an estimate of how the member will work.
     pub(crate) fn builder(&self) -> Result<(Builder, Estimate), CliFailure> {
-        let explicit = compat::arguments::settings(&self.tuning);
+        let explicit = compat::settings(&self.tuning);
         let tuning = explicit.and_then(|explicit| self.profile.settings(self.detect_within, &explicit));
         let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
         let estimate = Estimate::of(&tuning, &self.profile.conditions());

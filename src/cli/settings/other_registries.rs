@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use tidings_agent::http::prefixes::PrefixTable;
-use tidings_agent::sources::{ConsulConfig, EtcdConfig, EtcdUser, ExportedServices, SourceAccess, SourceUrl};
+use tidings_agent_base::formats::prefixes::PrefixTable;
+use tidings_agent_base::sources::{ConsulConfig, EtcdConfig, EtcdUser, ExportedServices, SourceAccess, SourceUrl};
 
 use tidings_client::exit::{CliFailure, Exit};
 

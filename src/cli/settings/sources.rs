@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use tidings_agent::sources::{
+use tidings_agent_base::sources::{
     DATACENTER_DEFAULT, ExportedServices, PeerRegion, SourceAccess, SourceUrl, SourcesConfig,
 };
 use tidings_core::sources::{SOURCES_MAX, parse_failover_order, parse_region};

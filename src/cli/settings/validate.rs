@@ -6,18 +6,19 @@ use std::path::Path;
 
 use clap::CommandFactory as _;
 use tidings::registry::Builder;
-use tidings_agent::dns::DnsServerConfig;
-use tidings_agent::http::ConfigEntry;
-use tidings_agent::server::HttpServerConfig;
-use tidings_agent::services::{LOCAL_INSTANCES_MAX, LocalServiceError, check_definitions};
-use tidings_agent::sources::SourcesConfig;
+use tidings_agent_api::server::HttpServerConfig;
+use tidings_agent_base::dns::DnsServerConfig;
+use tidings_agent_base::http::config::ConfigEntry;
+use tidings_agent_base::services::{LOCAL_INSTANCES_MAX, LocalServiceError, check_definitions};
+use tidings_agent_base::sources::SourcesConfig;
 use tidings_core::settings::estimate::Estimate;
 
 use super::config::is_default;
 use super::node_args::NodeArgs;
 use super::setting::{key, settings};
 use super::spelling::variable;
-use crate::cli::Cli;
+use crate::CLI_LOG;
+use crate::Cli;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::spec::tags;
 
@@ -134,7 +135,7 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     warn_of_settings_without_effect(shown);
     warn_of_empty_protections(shown);
     for slip in likely_slips(shown) {
-        tracing::warn!("{slip}");
+        tracing::warn!(target: CLI_LOG, "{slip}");
     }
     Ok((MemberPlan { builder, promise }, ServerPlans { http, dns, sources, shown: shown.to_vec() }))
 }
@@ -211,7 +212,7 @@ fn warn_of_settings_without_effect(shown: &[ConfigEntry]) {
         for entry in shown.iter().filter(|entry| entry.key.starts_with(beginning)).filter(given) {
             if !has_default_value(entry) {
                 let from = origin(shown, &entry.key);
-                tracing::warn!("{} ({from}) has no effect without {}", entry.key, others.join(" or "));
+                tracing::warn!(target: CLI_LOG, "{} ({from}) has no effect without {}", entry.key, others.join(" or "));
             }
         }
     }
@@ -221,7 +222,7 @@ fn warn_of_empty_protections(shown: &[ConfigEntry]) {
     for key in PROTECTIONS.into_iter().filter(|key| !is_set(shown, key)) {
         let name = format!("TIDINGS_{}", key.to_ascii_uppercase());
         if std::env::var_os(&name).is_some() && variable(&name).is_none() {
-            tracing::warn!("{name} is empty, so it protects nothing; set it, or remove it");
+            tracing::warn!(target: CLI_LOG, "{name} is empty, so it protects nothing; set it, or remove it");
         }
     }
 }

@@ -138,7 +138,7 @@ impl CommandHelp {
 /// The names that the documentation may use.
 struct KnownNames {
     agent: CommandHelp,
-    /// Only `cargo test` for all packages builds the simulator. Without it, its names are not checked.
+    /// `cargo sim` and `cargo test-sim` build the simulator. Without it, its names are not checked.
     simulator: Option<CommandHelp>,
     flags_of_benchmarks: BTreeSet<String>,
     features: BTreeSet<String>,

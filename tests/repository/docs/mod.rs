@@ -164,7 +164,7 @@ fn every_command_in_the_docs_has_valid_arguments() {
             let is_operator = |word: &String| ["|", "||", "&", "&&", ";"].contains(&word.as_str());
             for (program, arguments) in words.split(is_operator).filter_map(call) {
                 let Some(program) = built(program) else {
-                    eprintln!("skipped, because only `cargo test` for all packages builds {program}: {}", command.text);
+                    eprintln!("skipped, because `cargo sim` has not built {program}: {}", command.text);
                     continue;
                 };
                 checked += 1;
@@ -178,7 +178,7 @@ fn every_command_in_the_docs_has_valid_arguments() {
     none("every command in the docs has valid arguments", breaches);
 }
 
-/// The program of this repository that a command starts, also with `cargo run`, and its arguments.
+/// The program of this repository that a command starts, also with `cargo run` or `cargo sim`, and its arguments.
 fn call(words: &[String]) -> Option<(&'static str, &[String])> {
     let is_redirection = |word: &String| word.trim_start_matches(['1', '2', '&']).starts_with(['<', '>']);
     let end = words.iter().position(is_redirection).unwrap_or(words.len());
@@ -188,6 +188,7 @@ fn call(words: &[String]) -> Option<(&'static str, &[String])> {
     match program.as_str() {
         "tidings" => Some(("tidings", arguments)),
         "tidings-sim" => Some(("tidings-sim", arguments)),
+        "cargo" if arguments.first()? == "sim" => Some(("tidings-sim", &arguments[1..])),
         "cargo" if arguments.first()? == "run" => {
             let (cargo, arguments) = arguments.split_at(arguments.iter().position(|word| word == "--")?);
             let is_sim = cargo.iter().any(|word| word == "tidings-sim");
@@ -202,7 +203,8 @@ fn built(program: &str) -> Option<Command> {
     if program == "tidings" {
         return Some(tidings(&[]));
     }
-    let path = Path::new(env!("CARGO_BIN_EXE_tidings")).with_file_name(program);
+    let target = Path::new(env!("CARGO_BIN_EXE_tidings")).ancestors().nth(2)?;
+    let path = target.join("sim").join(program);
     path.exists().then(|| without_settings(path))
 }
 

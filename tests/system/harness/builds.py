@@ -22,6 +22,8 @@ UNOPTIMISED = [
     '--config=profile.dev.package."*".opt-level=0',
     "--config=profile.dev.package.tidings-core.opt-level=0",
 ]
+# Only releases up to 0.1.5 have these settings themselves.
+OPTIMISED = [f"--config=profile.dev.package.{name}.opt-level=2" for name in ("tidings-core", "tidings-sim")]
 
 
 def cargo_build(*options: str | Path, cwd: Path = ROOT) -> None:
@@ -30,12 +32,20 @@ def cargo_build(*options: str | Path, cwd: Path = ROOT) -> None:
 
 def program(profile: str, package: str, name: str) -> str:
     cargo_build("--locked", "--profile", profile, "--package", package, "--bin", name)
-    return str(TARGET / ("debug" if profile == "dev" else profile) / name)
+    return str(TARGET / profile / name)
+
+
+def debug_agent() -> str:
+    """The program of `cargo test`: with an example, cargo builds the dependencies with the features of the tests."""
+    example("demo", "--bin", "tidings")
+    return str(TARGET / "debug/tidings")
 
 
 def agent(profile: str) -> str:
     """The program that TIDINGS names, or else a build with this profile."""
-    return os.environ.get("TIDINGS") or program(profile, "tidings-agent", "tidings")
+    if named := os.environ.get("TIDINGS"):
+        return named
+    return debug_agent() if profile == "dev" else program(profile, "tidings-agent", "tidings")
 
 
 def example(name: str, *options: str) -> str:
@@ -96,7 +106,7 @@ def programs_of(commit: str, *names: str) -> list[Path]:
             build = ["--locked", "--target-dir", str(RELEASES_TARGET)]
             for program in missing:
                 # The simulator is not a default member of the workspace.
-                options = ["--package", program.name] if program.name == "tidings-sim" else UNOPTIMISED
+                options = ["--package", program.name, *OPTIMISED] if program.name == "tidings-sim" else UNOPTIMISED
                 cargo_build(*build, *options, f"--bin={program.name}", cwd=sources)
         for program in missing:
             program.parent.mkdir(parents=True, exist_ok=True)

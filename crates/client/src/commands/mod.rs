@@ -38,6 +38,7 @@ mod write;
 
 use std::io::IsTerminal as _;
 
+use futures_util::future::LocalBoxFuture;
 use serde_json::Value;
 
 use crate::exit::CliFailure;
@@ -94,9 +95,15 @@ pub enum ClientCommand {
 
 /// Runs a command: sends its requests and shows the answer.
 ///
+/// The future is boxed, because an `async fn` would be compiled in the crate that awaits it.
+///
 /// # Errors
 /// The reason why the command failed, with the exit code.
-pub async fn run(command: ClientCommand, output: &Output) -> Result<(), CliFailure> {
+pub fn run(command: ClientCommand, output: &Output) -> LocalBoxFuture<'_, Result<(), CliFailure>> {
+    Box::pin(dispatch(command, output))
+}
+
+async fn dispatch(command: ClientCommand, output: &Output) -> Result<(), CliFailure> {
     match command {
         ClientCommand::Members(args) => read::members(args, output).await,
         ClientCommand::Services(args) => read::services(args, output).await,

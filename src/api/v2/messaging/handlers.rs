@@ -12,21 +12,21 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
 use super::{LastParameter, author_of, bytes_of};
-use crate::api::v2::event_stream::{EventSource, EventStreamPlace, event_text};
-use crate::api::v2::types::{AnswerRequestJson, DataJson, HandledQueryJson, millis};
-use crate::api::v2::write::{done, read};
-use crate::http::error_response::ErrorResponse;
-use crate::http::listener::Transport;
-use crate::http::request_json::RequestJson;
-use crate::services::requester::require_topic;
+use crate::v2::event_stream::{EventSource, EventStreamPlace, event_text};
+use crate::v2::types::{AnswerRequestJson, DataJson, HandledQueryJson, millis};
+use crate::v2::write::{done, read};
 use tidings::Registry;
 use tidings::messaging::{IncomingQuery, QueryHandler};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::listener::Transport;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::requester::require_topic;
 
 /// The most queries that one client has got and not answered. Further ones wait.
 const UNANSWERED_MAX: usize = 256;
 
 /// The queries that wait for the answer of a client, by their ids. Dropping the sender tells their handler of the end.
-pub(in crate::api) struct OpenQueries {
+pub(crate) struct OpenQueries {
     registry: Registry,
     transport: Transport,
     by_id: Mutex<BTreeMap<String, (IncomingQuery, oneshot::Sender<()>)>>,
@@ -75,12 +75,12 @@ pub(super) async fn answer(
 }
 
 impl OpenQueries {
-    pub(in crate::api) fn new(registry: Registry, transport: Transport) -> Arc<Self> {
+    pub(crate) fn new(registry: Registry, transport: Transport) -> Arc<Self> {
         Arc::new(Self { registry, transport, by_id: Mutex::default(), count: AtomicU64::new(0) })
     }
 
     /// The two routes, for a port that lacks the rest of `/v2`.
-    pub(in crate::api) fn routes<S>(self: Arc<Self>) -> Router<S> {
+    pub(crate) fn routes<S>(self: Arc<Self>) -> Router<S> {
         Router::new()
             .route("/v2/handlers/{*topic}", post(handle))
             .route("/v2/answers/{query}", post(answer))

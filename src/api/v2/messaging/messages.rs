@@ -10,16 +10,16 @@ use tokio::sync::watch;
 
 use super::recent_deliveries::{NextDelivery, RESUMES_WITHIN, RecentDeliveries};
 use super::{LastParameter, author_of, bytes_of};
-use crate::api::state::HttpState;
-use crate::api::v2::V2Api;
-use crate::api::v2::event_stream::{EventId, EventSource, EventStreamPlace, STREAMS_MAX, event_text};
-use crate::api::v2::json::ok;
-use crate::api::v2::types::{DataJson, DataRequestJson, DeliveryJson, TopicJson};
-use crate::api::v2::write::{done, read};
-use crate::http::error_response::ErrorResponse;
-use crate::http::request_json::RequestJson;
-use crate::services::requester::require_topic;
+use crate::state::HttpState;
+use crate::v2::V2Api;
+use crate::v2::event_stream::{EventId, EventSource, EventStreamPlace, STREAMS_MAX, event_text};
+use crate::v2::json::ok;
+use crate::v2::types::{DataJson, DataRequestJson, DeliveryJson, TopicJson};
+use crate::v2::write::{done, read};
 use tidings::messaging::{Message, MessagingError, Missed, Subscriber};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::requester::require_topic;
 use tidings_core::records::check_name;
 
 /// How often a followed topic is checked for clients.
@@ -27,7 +27,7 @@ const USE_CHECKED_EVERY: Duration = Duration::from_secs(1);
 
 /// The topics that this agent follows for its clients.
 #[derive(Default)]
-pub(in crate::api::v2) struct FollowedTopics(Mutex<RecentDeliveries>);
+pub(in crate::v2) struct FollowedTopics(Mutex<RecentDeliveries>);
 
 /// The position of one client in a topic.
 struct SubscriberEvents {

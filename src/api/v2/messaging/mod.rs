@@ -11,7 +11,7 @@ use axum::http::Method;
 use axum::http::request::Parts;
 use bytes::Bytes;
 
-pub(in crate::api) use self::handlers::OpenQueries;
+pub(crate) use self::handlers::OpenQueries;
 pub(super) use self::messages::FollowedTopics;
 use super::operation::Operation;
 use super::parameters::{INDEX, OF_VALUE_MEMBER, QUERY_ID, STREAM, TOPIC, VALUE_KEY, VALUE_PREFIX, VALUES_UNDER, WAIT};
@@ -19,8 +19,8 @@ use super::types::{
     AnswerRequestJson, AuthorJson, DataJson, DataRequestJson, DoneJson, QueryAnswersJson, QueryRequestJson, TopicJson,
     ValuesJson,
 };
-use crate::http::error_response::ErrorResponse;
 use tidings::messaging::MessageSender;
+use tidings_agent_base::http::error_response::ErrorResponse;
 
 const EVENT_STREAM: &[&str] = &["text/event-stream"];
 

@@ -7,20 +7,18 @@ use axum::extract::State;
 use axum::response::Response;
 
 use super::{LastParameter, bytes_of};
-use crate::api::state::HttpState;
-use crate::api::v2::event_stream::{EventSource, EventStreamPlace, event_text};
-use crate::api::v2::json::ok;
-use crate::api::v2::query::flag;
-use crate::api::v2::types::{
-    AuthorJson, DataJson, QueryAnswerJson, QueryAnswersJson, QueryEventJson, QueryRequestJson,
-};
-use crate::api::v2::write::read;
-use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
-use crate::http::request_json::RequestJson;
-use crate::services::requester::require_topic;
+use crate::state::HttpState;
+use crate::v2::event_stream::{EventSource, EventStreamPlace, event_text};
+use crate::v2::json::ok;
+use crate::v2::query::flag;
+use crate::v2::types::{AuthorJson, DataJson, QueryAnswerJson, QueryAnswersJson, QueryEventJson, QueryRequestJson};
+use crate::v2::write::read;
 use tidings::messaging::limits::QUERY_TIMEOUT;
 use tidings::messaging::{AnswerError, MemberAnswer, MemberAnswers};
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::requester::require_topic;
 
 /// The answers that a stream has yet to send; `None` after its last event.
 struct AnswerEvents(Option<MemberAnswers>);

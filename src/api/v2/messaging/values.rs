@@ -7,16 +7,16 @@ use axum::response::Response;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::{LastParameter, bytes_of};
-use crate::api::state::HttpState;
-use crate::api::v2::query::V2Query;
-use crate::api::v2::read::with_index;
-use crate::api::v2::types::{AuthorJson, DataJson, DataRequestJson, ValueJson, ValuesJson};
-use crate::api::v2::write::{done, read};
-use crate::http::error_response::ErrorResponse;
-use crate::http::request_json::RequestJson;
-use crate::services::requester::require_topic;
+use crate::state::HttpState;
+use crate::v2::query::V2Query;
+use crate::v2::read::with_index;
+use crate::v2::types::{AuthorJson, DataJson, DataRequestJson, ValueJson, ValuesJson};
+use crate::v2::write::{done, read};
 use tidings::NodeId;
 use tidings::messaging::MemberValue;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::request_json::RequestJson;
+use tidings_agent_base::services::requester::require_topic;
 
 /// An index has at most 53 bits, so that JavaScript reads it exactly.
 const INDEX_BITS: u32 = 53;
@@ -29,7 +29,7 @@ struct ValueFilter<'a> {
 }
 
 pub(super) async fn list(State(http): State<Arc<HttpState>>, query: V2Query) -> Result<Response, ErrorResponse> {
-    let member = query.parameters.value("member").map(|name| crate::api::v2::member(&http, name)).transpose()?;
+    let member = query.parameters.value("member").map(|name| crate::v2::member(&http, name)).transpose()?;
     let filter = ValueFilter {
         key: query.parameters.value("key"),
         prefix: query.parameters.value("prefix").unwrap_or_default(),

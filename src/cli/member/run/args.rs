@@ -4,12 +4,12 @@ use std::ffi::OsString;
 
 use clap::Arg;
 use rustix::process::Signal;
-use tidings_agent::checks::Check;
-use tidings_agent::services::ServiceDefinition;
+use tidings_agent_base::checks::Check;
+use tidings_agent_base::services::ServiceDefinition;
 
 use super::signals::parse_stop_signal;
-use crate::cli::member::dev;
-use crate::cli::settings::node_args::{NodeArgs, instance_id};
+use crate::member::dev;
+use crate::settings::node_args::{NodeArgs, instance_id};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::spec::{self, check};
 

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use tidings_agent::checks::Level;
-use tidings_agent::services::{LocalInstance, LocalServices};
+use tidings_agent_base::checks::Level;
+use tidings_agent_base::services::{LocalInstance, LocalServices};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tokio::time::{Instant, sleep};
 
 use super::reachability::ONLY_ON_LOOPBACK;
-use crate::cli::LogFormat;
+use crate::CLI_LOG;
+use crate::LogFormat;
 use tidings_client::output::print_to_stderr;
 use tidings_client::output::table::printable;
 
@@ -28,7 +29,7 @@ pub(crate) fn tell(format: LogFormat, text: &str) {
     let text = printable(text);
     match format {
         LogFormat::Text => print_to_stderr(&format!("tidings: {text}\n")),
-        LogFormat::Json => tracing::warn!("{text}"),
+        LogFormat::Json => tracing::warn!(target: CLI_LOG, "{text}"),
     }
 }
 

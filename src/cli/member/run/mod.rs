@@ -19,9 +19,9 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use tidings::registry::Registry;
-use tidings_agent::ProgramPort;
-use tidings_agent::checks::Check;
-use tidings_agent::services::{Origin, ServiceDefinition};
+use tidings_agent_api::ProgramPort;
+use tidings_agent_base::checks::Check;
+use tidings_agent_base::services::{Origin, ServiceDefinition};
 use tidings_core::records::Key;
 use tidings_core::view::{Status, StopReason};
 
@@ -35,11 +35,12 @@ use self::tree::ProcessTree;
 use super::agent::{Agent, leave_without_drain};
 use super::dev;
 use super::notify::{Notify, ProcessLifetime};
-use crate::cli::LogFormat;
-use crate::cli::settings::config::{self, MemberSettings};
-use crate::cli::settings::data_dir_user::{DataDirUser, note_user_of};
-use crate::cli::settings::node_args::{NodeArgs, instance_id};
-use crate::cli::settings::validate::validate;
+use crate::CLI_LOG;
+use crate::LogFormat;
+use crate::settings::config::{self, MemberSettings};
+use crate::settings::data_dir_user::{DataDirUser, note_user_of};
+use crate::settings::node_args::{NodeArgs, instance_id};
+use crate::settings::validate::validate;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// Interval of the TCP check that a service gets if it has no check.
@@ -57,7 +58,7 @@ pub(crate) async fn run(
     args.refuse_node_options()?;
     let MemberSettings { mut shown, services_of_file, .. } = settings;
     if !config::is_default(&shown, "output") {
-        tracing::warn!("output has no effect for run: standard output belongs to the command");
+        tracing::warn!(target: CLI_LOG, "output has no effect for run: standard output belongs to the command");
     }
     args.gather_services(services_of_file)?;
     let (neighbour, claim) = dev::join_neighbour(&mut args.node, &mut shown).await;
@@ -76,7 +77,7 @@ pub(crate) async fn run(
     let port = open_port();
     let prepared = program::prepare(&args.command, ids.first(), port.as_ref());
     #[cfg(target_os = "linux")]
-    crate::cli::orphans::collect();
+    crate::orphans::collect();
     let mut signals = ProgramSignals::install(args.stop_signal)
         .map_err(|error| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {error}")))?;
     let agent = tokio::select! {
@@ -146,7 +147,7 @@ async fn register(
     for (id, check) in further_checks {
         let check = check.with_id(&format!("address:{id}"));
         if let Err(error) = agent.services.add_check(Some(&id), check, Origin::Program).await {
-            tracing::warn!(%error, "the published address of {id} is not checked");
+            tracing::warn!(target: CLI_LOG, %error, "the published address of {id} is not checked");
         }
     }
     Ok(examined)
@@ -154,7 +155,9 @@ async fn register(
 
 /// Most programs never talk to their member, so they run without the port too.
 fn open_port() -> Option<ProgramPort> {
-    ProgramPort::open().inspect_err(|error| tracing::warn!(%error, "the command gets no port to its member")).ok()
+    ProgramPort::open()
+        .inspect_err(|error| tracing::warn!(target: CLI_LOG, %error, "the command gets no port to its member"))
+        .ok()
 }
 
 /// How `tidings run` ends. A failure of the member comes first, then one of the command, then one of the drain.

@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _};
 use std::process::ExitStatus;
 
 use tidings::host::command::{AwaitedChild, SECRET_VARIABLES, spawn_awaited};
-use tidings_agent::ProgramPort;
+use tidings_agent_api::ProgramPort;
 use tidings_core::records::Key;
 use tokio::process::{Child, Command};
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidings::registry::Registry;
-use tidings_agent::checks::{Check, CheckKind, CheckOutcome, Level};
-use tidings_agent::listeners::{self, Listener, LocalAddress, in_words};
-use tidings_agent::services::ServiceDefinition;
+use tidings_agent_base::checks::{Check, CheckKind, CheckOutcome, Level};
+use tidings_agent_base::listeners::{self, Listener, LocalAddress, in_words};
+use tidings_agent_base::services::ServiceDefinition;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Instance;
 use tokio::sync::Mutex;
@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::health_report::tell;
 use super::tree::ProcessTree;
-use crate::cli::LogFormat;
+use crate::LogFormat;
 
 /// The beginning of the reason why a program on loopback gets no calls.
 pub(super) const ONLY_ON_LOOPBACK: &str = "your program listens only on";

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use tidings::MemberTags;
-use tidings_agent::services::{Origin, PROGRAM_KILLED_TAG};
+use tidings_agent_base::services::{Origin, PROGRAM_KILLED_TAG};
 use tidings_core::records::InstanceStatus;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -20,10 +20,11 @@ use super::program::{Program, exit_code};
 use super::signals::{ArrivedSignal, ProgramSignals, ignores_interrupt, name_of};
 use super::tree::{self, Process, ProcessId};
 use super::tree_stop::{KILL_AFTER, TreeStop};
-use crate::cli::LogFormat;
-use crate::cli::member::agent::{Agent, LEAVE_WAIT_MAX};
-use crate::cli::member::notify::Notify;
-use crate::cli::settings::node_args::NodeArgs;
+use crate::CLI_LOG;
+use crate::LogFormat;
+use crate::member::agent::{Agent, LEAVE_WAIT_MAX};
+use crate::member::notify::Notify;
+use crate::settings::node_args::NodeArgs;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// The time that gossip gets to spread how the program has ended. Members ignore it after the leave message.
@@ -127,7 +128,7 @@ impl Supervisor<'_> {
             if !limit.is_zero()
                 && let Err(error) = registry.seam().drain_until(limit, times_out).await
             {
-                tracing::warn!(%error, "the drain failed");
+                tracing::warn!(target: CLI_LOG, %error, "the drain failed");
             }
         });
         let is_time = async {

@@ -7,7 +7,7 @@ use std::io::IsTerminal as _;
 use std::path::PathBuf;
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process, test_kill_process_group};
-use tidings_agent::listeners;
+use tidings_agent_base::listeners;
 use tidings_core::collect::CollectTree as _;
 
 /// The programs that are shells.
