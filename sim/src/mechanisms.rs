@@ -1,5 +1,7 @@
 //! Shows that a mechanism of the detector is needed: without it, the scenario that `mechanisms.md` names fails.
 
+use std::sync::LazyLock;
+
 use rayon::prelude::*;
 use tidings_core::detector::DetectorMechanism::{self, LossRefutation, Recovery};
 
@@ -8,8 +10,10 @@ use crate::run::{RunOptions, run};
 
 /// The last cell in the row of a mechanism.
 fn last_cell(mechanism: DetectorMechanism) -> Option<&'static str> {
-    let table = include_str!("../mechanisms.md");
-    let row = table.lines().find(|line| line.starts_with(&format!("| `{mechanism:?}` |")))?;
+    static TABLE: LazyLock<String> = LazyLock::new(|| {
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/mechanisms.md")).expect("it is there")
+    });
+    let row = TABLE.lines().find(|line| line.starts_with(&format!("| `{mechanism:?}` |")))?;
     row.rsplit('|').nth(1).map(|cell| cell.trim_matches([' ', '`']))
 }
 

@@ -5,8 +5,8 @@ use std::process::Command;
 
 #[test]
 fn every_command_of_getting_started_succeeds() {
-    let (_, rest) =
-        include_str!("../../README.md").split_once("\n## Getting started\n").expect("there is this section");
+    let readme = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/README.md")).expect("it is there");
+    let (_, rest) = readme.split_once("\n## Getting started\n").expect("there is this section");
     let section = rest.split("\n## ").next().expect("a text has a first part");
     // In the README, a comment follows each command.
     let commands = section.lines().filter_map(|line| line.strip_prefix("tidings-sim ")?.split('#').next());

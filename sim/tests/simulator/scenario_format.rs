@@ -1,6 +1,7 @@
 //! The format of scenario files: what its forms mean, and that no text makes the parser panic.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;
@@ -14,7 +15,10 @@ use tidings_sim::{fuzz, library, sweep};
 
 const HEAD: &str = "lasts = \"3s\"\n[topology]\nnodes = 6\n";
 
-const REFERENCE: &str = include_str!("../../../docs/reference/scenarios.md");
+static REFERENCE: LazyLock<String> = LazyLock::new(|| {
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/scenarios.md");
+    std::fs::read_to_string(page).expect("it is there")
+});
 
 /// The rest of the scenario for the examples that have only a timeline.
 const STEPS_HEAD: &str = "lasts = \"12s\"\ntopology = { nodes = 6, network = \"region3\" }\nsettle.within = \"90s\"\n";
