@@ -29,7 +29,14 @@ jobs:
       - name: Install Rust
         run: |
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      # .ci/run installs cargo-deny and the oldest Rust with it.
+      - uses: Swatinem/rust-cache@v2
+        with:
+          cache-on-failure: true
+          cache-directories: |
+            ~/.cache/pip
+            ~/.m2/repository
+            ~/.npm
+      # .ci/run installs cargo-deny with it.
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
@@ -44,5 +51,6 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: Swatinem/rust-cache@v2
       # On macOS, only maturin can link the module for Python.
       - run: cargo build --locked --workspace --exclude tidings-python --all-targets --all-features

@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        kind: [behaviour, simulation]
+        kind: [behaviour, build, simulation]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
@@ -36,6 +36,7 @@ jobs:
               PATH="/node/bin:$PATH"
               apt-get update
               apt-get install --yes --no-install-recommends python3-dev python3-venv
+              rustup toolchain install --profile minimal "$(grep ^rust-version.= Cargo.toml | tr -cd 0-9.)"
               git config --global --add safe.directory "*"
               .ci/full ${{ matrix.kind }}'
       - uses: actions/upload-artifact@v4

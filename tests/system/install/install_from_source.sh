@@ -16,6 +16,10 @@ export CARGO_TARGET_DIR
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 
+# The build must find its commit by itself.
+unset TIDINGS_COMMIT
+commit="$(git rev-parse --short=12 HEAD)"
+
 failed() {
     echo "FAIL $1" >&2
     exit 1
@@ -41,14 +45,12 @@ from_path() {
 }
 
 from_git() {
-    local command commit url="file://$PWD"
+    local command url="file://$PWD"
     command="$(grep -m 1 '^cargo install .*--git URL ' "$PAGE")" || failed "$PAGE has no command with --git URL"
-    commit="$(git rev-parse --short=12 HEAD)"
     # Cargo would take the build of an earlier commit from the same URL for this one.
     rm -rf "$CARGO_TARGET_DIR"/release/.fingerprint/tidings-*
-    # As for a user without a checkout: in another directory, and the build must find its commit by itself.
-    (cd "$work" && env -u TIDINGS_COMMIT URL="$url" sh -c "${command/URL/\"\$URL\"}")
-    [[ "$("$CARGO_INSTALL_ROOT/bin/tidings" --version)" == *"$commit"* ]] || failed "--version does not name $commit"
+    # As for a user without a checkout: in another directory.
+    (cd "$work" && URL="$url" sh -c "${command/URL/\"\$URL\"}")
 }
 
 [ $# -gt 0 ] || set -- path git
@@ -61,5 +63,6 @@ for origin in "$@"; do
     *) failed "an argument must be path or git, not $origin" ;;
     esac
     check tidings 35 demo
+    [[ "$("$CARGO_INSTALL_ROOT/bin/tidings" --version)" == *"$commit"* ]] || failed "--version does not name $commit"
     check tidings-sim 15 run single-crash
 done

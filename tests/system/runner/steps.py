@@ -43,6 +43,13 @@ BEHAVIOUR = [
     Step("storm", "300 members start on one machine", runs_alone=True),
 ]
 
+BUILD = [
+    Step("features", "the crates compile without features, and with each one alone", 15),
+    Step("oldest-rust", "the oldest Rust that is promised compiles the workspace", 30),
+    Step("rustdoc", "the API documentation builds without a warning", 30),
+    Step("fuzz-targets", "the fuzz targets compile", 30),
+]
+
 COMPATIBILITY = [
     Step("consul-clients", "Consul's clients, Ansible and Patroni", needs="npm"),
     Step("consul-events", "consul event and consul watch", 20),
@@ -73,8 +80,6 @@ COMPATIBILITY = [
     Step("first-release", "the first release beside today's agent", 15),
     Step("resolver-upgrade", "Go's resolver in an upgrade", 15, "go"),
     Step("released-programs", "programs written for each release compile", 60, runs_alone=True),
-    Step("features", "each Cargo feature compiles alone", 15, runs_alone=True),
-    Step("fuzz-targets", "the fuzz targets compile", 30, runs_alone=True),
     Step("install-from-source", "the README's install command", 120, runs_alone=True),
     Step("install", "the static program, the package and the image", 120, runs_alone=True),
 ]
@@ -107,6 +112,7 @@ BENCHMARK = [
 
 KINDS = {
     "behaviour": BEHAVIOUR,
+    "build": [step._replace(runs_alone=True) for step in BUILD],
     "compatibility": COMPATIBILITY,
     "simulation": [step._replace(runs_alone=True) for step in SIMULATION],
     "benchmark": [step._replace(runs_alone=True) for step in BENCHMARK],
