@@ -35,7 +35,7 @@ fn sources(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// A change of such a file or folder must not compile the core and all its users again.
-fn is_only_for_tests(path: &Path) -> bool {
+pub(crate) fn is_only_for_tests(path: &Path) -> bool {
     let name = path.file_stem().unwrap_or_default().to_string_lossy();
     name == "tests" || name.ends_with("_tests") || name == "golden"
 }

@@ -42,6 +42,12 @@ fn the_version_names_the_release_and_what_the_build_script_has_found() {
     assert!(version.starts_with(expected), "{version}");
 }
 
+#[cfg(debug_assertions)]
+#[test]
+fn a_debug_build_does_not_depend_on_the_commit() {
+    assert_eq!(env!("TIDINGS_BUILT_FROM"), "unknown (debug build)");
+}
+
 #[test]
 fn an_optimised_build_names_the_commit_of_the_checkout() {
     let mut git = std::process::Command::new("git");

@@ -45,7 +45,8 @@ pub(crate) fn assert_each_check_is_included(releases: &Path, included: &[&str], 
     files.retain(|file| file.exists());
     let newest = files.pop().expect("a release has this library");
     let earlier = releases.join("earlier").join(&name);
-    let expected = checks_beyond(&newest, &files);
+    let others: Vec<String> = files.iter().map(|file| read(file)).collect();
+    let expected = checks_beyond(&read(&newest), &others);
     if std::env::var_os(UPDATE).is_some() {
         fs::write(&earlier, &expected).expect("it can be written");
     }
@@ -87,7 +88,7 @@ enum FrozenCheck {
 }
 
 /// A module with the checks of `others` that `newest` does not have.
-fn checks_beyond(newest: &Path, others: &[PathBuf]) -> String {
+fn checks_beyond(newest: &str, others: &[String]) -> String {
     let mut seen: BTreeSet<FrozenCheck> = checks_in(newest).into_iter().collect();
     let mut module =
         "// Written by tests/releases/frozen_rust.rs. Do not edit.\nuse crate::type_checks::*;\n".to_owned();
@@ -105,10 +106,10 @@ fn checks_beyond(newest: &Path, others: &[PathBuf]) -> String {
     module
 }
 
-fn checks_in(file: &Path) -> Vec<FrozenCheck> {
+fn checks_in(file: &str) -> Vec<FrozenCheck> {
     let mut checks = Vec::new();
     let mut signature = String::new();
-    for line in read(file).lines().filter(|line| !line.starts_with("//") && *line != "}") {
+    for line in file.lines().filter(|line| !line.starts_with("//") && *line != "}") {
         if line.starts_with("use ") {
             checks.push(FrozenCheck::Use(line.to_owned()));
             continue;
@@ -128,4 +129,15 @@ fn checks_in(file: &Path) -> Vec<FrozenCheck> {
 
 fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("cannot read {path:?}: {error}"))
+}
+
+#[test]
+fn only_the_checks_that_the_newest_release_lacks_are_kept_and_each_once() {
+    let newest = "use a::A as _;\nfn c0() {\nkept();\nnew();\n}\nfn c1() where A: Send {}\n";
+    let first = "use a::A as _;\nuse a::Old as _;\nasync fn c7() {\nkept();\nold().await;\n}\n";
+    let second = "async fn c2() { old().await; }\nfn c3<T>() { kept(); }\nfn c4() where A: Sync {}\n";
+    let module = checks_beyond(newest, &[first, second].map(str::to_owned));
+    let expected =
+        ["use a::Old as _;", "async fn c1() { old().await; }", "fn c2<T>() { kept(); }", "fn c3() where A: Sync {  }"];
+    assert_eq!(module.lines().skip(2).collect::<Vec<_>>(), expected);
 }

@@ -6,6 +6,7 @@ pub mod support;
 #[path = "../support/page.rs"]
 mod page;
 
+mod builds;
 mod docs;
 mod public_names;
 mod tidy;
