@@ -12,14 +12,13 @@ from pathlib import Path
 
 import dns.exception
 import pytest
+from dns import resolver
 from harness.agents import NO_ANSWER, ask
 from harness.hosts import shell, use_name_server
 from harness.packages import ROOT
 from harness.waiting import until
 from prometheus_client import parser as plain
 from prometheus_client.openmetrics import parser as openmetrics
-
-from dns import resolver
 
 pytestmark = pytest.mark.step("prometheus")
 
