@@ -46,13 +46,24 @@ def exported_types(file: Path) -> Iterator[str]:
         yield from exported_types(file.with_name(f"{module}.d.ts"))
 
 
+def type_arguments(frozen: Path, name: str) -> str:
+    """A generic type is compared with the bound of each parameter, or with `unknown`."""
+    declarations = "".join(file.read_text() for file in frozen.iterdir())
+    declared = re.search(rf"\b(?:type|interface) {name}<(.*?)> [={{e]", declarations)
+    if not declared:
+        return ""
+    bounds = [parameter.split(" = ")[0].partition(" extends ")[2] for parameter in declared[1].split(", ")]
+    return f"<{', '.join(bound or 'unknown' for bound in bounds)}>"
+
+
 def assertions(frozen: Path) -> Iterator[str]:
     yield 'import type { AssertNone, Breaks } from "./node_api.js";'
     yield 'import type * as released from "./released/index.js";'
     yield 'import type * as today from "./today/index.js";'
     yield 'export type AllValues = AssertNone<Breaks<typeof released, typeof today, "tidings", "package">>;'
     for name in exported_types(frozen / "index.d.ts"):
-        yield f'export type {name} = AssertNone<Breaks<released.{name}, today.{name}, "{name}", "either">>;'
+        used = name + type_arguments(frozen, name)
+        yield f'export type {name} = AssertNone<Breaks<released.{used}, today.{used}, "{name}", "either">>;'
     for file in sorted(frozen.iterdir()):
         for name in CLASS.findall(file.read_text()):
             yield f'import type {{ Released{name} }} from "./released/{file.name.removesuffix(".d.ts")}.js";'
