@@ -248,6 +248,7 @@ impl ChangedServices {
     }
 
     /// The services that still exist. Decoding them leaves them packed in the view.
+    #[cfg_attr(not(any(feature = "nacos", feature = "zookeeper")), allow(dead_code, reason = "only Dubbo needs it"))]
     pub(crate) fn peek(self, reader: &ViewReader) -> Vec<Arc<Service>> {
         match self {
             Self::These(names) => names.iter().filter_map(|name| reader.peek(name)).collect(),
