@@ -1,6 +1,6 @@
 //! The client for which a task works: the name of its token, and the services that the token may write.
 //!
-//! An API runs each request inside [`Requester::run`]. [`access`](super::access) turns the client into the rights that
+//! An API runs each request inside [`Requester::run`]. `access.rs` turns the client into the rights that
 //! a write takes to the state machine. Outside of a request, the agent works for itself.
 
 use std::sync::Arc;
