@@ -254,7 +254,9 @@ async fn all_agree_at_an_isolated_member() {
     stage.until_states_are(|name| if name == "a" { MemberState::Reachable } else { MemberState::Suspect }).await;
     eventually("it is isolated", async || stage.cluster.member("a").reader().is_isolated()).await;
     let library = async |name: &str| stage.interfaces.ports(Interface::Library, name).await;
-    assert_eq!([library("all-pass").await, library("the-only-one-is-killed").await], [[1].into(), [1].into()]);
+    // The view has the flag a moment before the snapshots that follow from it.
+    eventually("the last instance is kept", async || library("the-only-one-is-killed").await == [1].into()).await;
+    assert_eq!(library("all-pass").await, [1].into());
     let screens = stage.assert_all_agree(async |situation| library(situation.name).await).await;
     stage.assert_all_say(&screens, "isolated: no other member answers");
 }
