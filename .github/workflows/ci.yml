@@ -19,7 +19,8 @@ env:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    # A run without the cache also downloads Rust and all crates.
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
