@@ -14,6 +14,8 @@ from harness.waiting import until
 from members import PATIENCE_S, TODAY, Member
 
 BEFORE_MESSAGES = ["f32790b", "d5a7355", "d28bbb6"]
+# In 0.1.4, the crash of a member that has never published gives a notice too, and a restart takes a query again.
+FIRST_WITH_MESSAGES = "bd0cbe0"
 MESSAGES_FROM_RELEASE = 500
 
 
@@ -67,20 +69,25 @@ def crash_beside_release(commit: str, released: Path) -> None:
     new = Member(TODAY, 0, "new", "").ready()
     old = Member(released, 1, "old", f"--join {new.gossip}").ready()
     at_new, at_old = (open_stream(one, "GET", "/v2/messages/load") for one in (new, old))
-    for name, program in [("silent-new", TODAY), ("silent-old", released), ("publisher", TODAY)]:
+    is_first = commit == FIRST_WITH_MESSAGES
+    for name, program, notified in [
+        ("silent-new", TODAY, [at_old] if is_first else []),
+        ("silent-old", released, [at_old, at_new] if is_first else []),
+        ("publisher", TODAY, [at_old, at_new]),
+    ]:
         member = join(program, name, new)
         until("the release knows it", partial(knows, old, name))
         if name == "publisher":
             publish(member, 1)
             next(at_new), next(at_old)
         member.kill()
-        notices = [next(stream) for stream in ([at_old] if name == "silent-new" else [at_old, at_new])]
+        notices = [next(stream) for stream in notified]
         if any((notice.get("reason"), notice.get("member")) != ("sender_lost", name) for notice in notices):
             sys.exit(f"FAILED: the crash of {name} gives {notices}")
     for asker, name, program, results in [
         (new, "asked-new", TODAY, ["failed"]),
-        (new, "asked-old", released, ["failed", "no_handler"]),
-        (old, "asked-by-old", TODAY, ["no_handler"]),
+        (new, "asked-old", released, ["failed", "no_handler"] if is_first else ["failed"]),
+        (old, "asked-by-old", TODAY, ["no_handler"] if is_first else ["failed"]),
     ]:
         result = restart_during_query(asker, program, name)
         print(f"{commit}: {name} restarts during a query, and {asker.name} gets {result}", flush=True)
