@@ -19,8 +19,7 @@ env:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    # A run without the cache also downloads Rust and all crates.
-    timeout-minutes: 60
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:
