@@ -92,6 +92,7 @@ use crate::host::ticks::TickSchedule;
 use crate::host::timer::LoopTimer;
 use crate::identity::IdentityError;
 use crate::net::advertise::{Advertise, AdvertiseError};
+use crate::net::first_address::FirstAddress;
 use crate::net::own_address::{ADDRESS_GONE_CHECK_EVERY, OwnAddress};
 use crate::net::seeds::{self, ResolvedSeeds};
 use crate::net::socket::{BindError, Socket};
@@ -284,7 +285,7 @@ impl Driver {
             cluster: plan.cluster,
             name: plan.name,
             zone: plan.zone,
-            addr: plan.advertise.resolve(local, None)?,
+            addr: local,
             id: NodeId(random()?),
             epoch: unix_ms() / 1_000,
             nonce: random()?,
@@ -298,8 +299,20 @@ impl Driver {
         view.fail_over_to(plan.failover);
         let open_dir = |path| DataDirWriter::open(path, &mut config, &mut plan.trust, view.reader(), &panics);
         let (data_dir, saved) = plan.data_dir.map(open_dir).transpose()?.unzip();
-        let last = data_dir.as_ref().and_then(DataDirWriter::last_address).filter(|last| *last != config.addr);
-        if let Some(last) = last {
+        let last = data_dir.as_ref().and_then(DataDirWriter::last_address);
+        let seeds_found = seeds::resolve_first(&plan.join).await;
+        let first = FirstAddress {
+            how: &plan.advertise,
+            bound: local,
+            saved: last,
+            seeds: &seeds_found.addrs,
+            patience: if plan.has_named_targets { plan.founds_after } else { Duration::ZERO },
+            cluster: &config.cluster,
+            trust: &plan.trust,
+            clock,
+        };
+        config.addr = first.choose().await?;
+        if let Some(last) = last.filter(|last| *last != config.addr) {
             copy_check::replace_copied_id(&mut config, last, &plan.trust, clock).await?;
         }
         let tls = plan.trust.tls(tag)?;
@@ -313,7 +326,6 @@ impl Driver {
         let streams = Streams::start(Arc::clone(&socket), &tls, StreamLimits::default(), queue, panics.clone())?;
         let streams = Arc::new(streams);
 
-        let seeds_found = seeds::resolve_first(&plan.join).await;
         let founds_at = (!plan.join.is_empty()).then(|| clock.now() + plan.founds_after);
         let seed_list = SeedList::new(seeds_found.clone(), founds_at);
         let ResolvedSeeds { addrs, are_all } = seed_list.for_node(config.addr.ip());

@@ -7,8 +7,9 @@ use std::str::FromStr;
 /// How the advertised address is determined.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub enum Advertise {
-    /// The bound address. If that is unspecified (`0.0.0.0`, `::`), the machine's only private address, or its only
-    /// public one if it has no private one.
+    /// The bound address. If that is unspecified (`0.0.0.0`, `::`), an address of the machine. Of several, a member
+    /// takes the one that it or the machine's agent last advertised, or else the one that leads to its seeds, or else
+    /// the only private one.
     #[default]
     Auto,
     /// This address. Port 0 means the bound port.
@@ -110,9 +111,10 @@ impl Advertise {
             return bind;
         }
         let both_families = SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), bind.port());
+        let has_ipv6 = || matches!(self.resolve(both_families, None), Ok(_) | Err(AdvertiseError::Ambiguous { .. }));
         match self.resolve(bind, None) {
             Ok(advertised) if advertised.ip().to_canonical().is_ipv6() => both_families,
-            Err(AdvertiseError::NoneFits { .. }) if self.resolve(both_families, None).is_ok() => both_families,
+            Err(AdvertiseError::NoneFits { .. }) if has_ipv6() => both_families,
             _ => bind,
         }
     }
@@ -143,6 +145,30 @@ impl Advertise {
         }
     }
 
+    /// The addresses among which a starting member may prefer one. Those of IPv4 come before all others, because every
+    /// member can reach them.
+    pub(super) fn choices(&self, candidates: &[LocalAddress], bound: IpAddr) -> Vec<IpAddr> {
+        let usual = self.pick(candidates, bound, None).ok();
+        if matches!(self, Self::Interface(_)) {
+            return usual.into_iter().collect();
+        }
+        let mut fitting: Vec<_> = candidates.iter().filter(|one| self.fits(one, bound)).map(|one| one.ip).collect();
+        if fitting.iter().any(IpAddr::is_ipv4) {
+            fitting.retain(|ip| ip.is_ipv4() || Some(*ip) == usual);
+        }
+        fitting
+    }
+
+    fn fits(&self, candidate: &LocalAddress, bound: IpAddr) -> bool {
+        let is_reached = bound.is_ipv6() || candidate.ip.is_ipv4();
+        is_reached
+            && match self {
+                Self::Interface(name) => candidate.interface == *name && !is_link_local(candidate.ip),
+                Self::Network(network, bits) => is_within(candidate.ip, *network, *bits),
+                _ => !candidate.ip.is_loopback() && !is_link_local(candidate.ip),
+            }
+    }
+
     /// Chooses the address to advertise from the addresses of this machine.
     pub(crate) fn pick(
         &self,
@@ -150,16 +176,7 @@ impl Advertise {
         bound: IpAddr,
         current: Option<IpAddr>,
     ) -> Result<IpAddr, AdvertiseError> {
-        let fits = |candidate: &&LocalAddress| {
-            let is_reached = bound.is_ipv6() || candidate.ip.is_ipv4();
-            is_reached
-                && match self {
-                    Self::Interface(name) => candidate.interface == *name && !is_link_local(candidate.ip),
-                    Self::Network(network, bits) => is_within(candidate.ip, *network, *bits),
-                    _ => !candidate.ip.is_loopback() && !is_link_local(candidate.ip),
-                }
-        };
-        let fitting: Vec<&LocalAddress> = candidates.iter().filter(fits).collect();
+        let fitting: Vec<&LocalAddress> = candidates.iter().filter(|one| self.fits(one, bound)).collect();
         if let Some(current) = current.filter(|current| fitting.iter().any(|candidate| candidate.ip == *current)) {
             return Ok(current);
         }

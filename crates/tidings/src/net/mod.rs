@@ -4,6 +4,7 @@ pub mod advertise;
 pub(crate) mod bind_error;
 #[cfg(feature = "srv")]
 mod dns;
+pub(crate) mod first_address;
 pub(crate) mod hello_probe;
 pub(crate) mod icmp;
 #[cfg(feature = "test-cluster")]

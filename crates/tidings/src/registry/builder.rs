@@ -12,7 +12,7 @@ use crate::NODE_LOG;
 use crate::driver::join_diagnosis::JoinDiagnosis;
 use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError, WatchedLoop};
 use crate::identity::{IdentityChoice, IdentityError};
-use crate::net::advertise::Advertise;
+use crate::net::advertise::{Advertise, AdvertiseError};
 use crate::net::target::{Target, TargetError};
 use crate::store::recorder::RecordPlan;
 use crate::trust::keys::{ClusterKey, Keyring, KeyringError};
@@ -398,7 +398,11 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
         false => Err(StartError::NotLoopback { what, addr }),
     };
     check_reach("bind", plan.bind)?;
-    check_reach("advertise", plan.advertise.resolve(plan.bind, None).map_err(DriverStartError::Advertise)?)?;
+    match plan.advertise.resolve(plan.bind, None) {
+        // The data directory, the machine's agent or the seeds may decide at the start.
+        Err(AdvertiseError::Ambiguous { .. }) if is_open => {}
+        advertised => check_reach("advertise", advertised.map_err(DriverStartError::Advertise)?)?,
+    }
     if join.len() > JOIN_MAX {
         return Err(StartError::TooManyToJoin { count: join.len(), limit: JOIN_MAX });
     }
