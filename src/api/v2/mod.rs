@@ -177,7 +177,7 @@ async fn livez(State(http): State<Arc<HttpState>>) -> Response {
 }
 
 async fn readyz(State(http): State<Arc<HttpState>>) -> Response {
-    let is_draining = || http.registry.gate().is_closed().then(|| "the agent is draining".to_owned());
+    let is_draining = || http.registry.seam().is_draining().then(|| "the agent is draining".to_owned());
     match http.why_unready().or_else(is_draining) {
         Some(why) => text(StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
         None if http.reader.is_alone() || http.fallback.is_active() => {

@@ -71,7 +71,7 @@ pub(super) async fn agent(State(http): State<Arc<HttpState>>) -> Result<Response
         isolated: http.reader.is_isolated(),
         partition: http.reader.partition().map(|split| json::partition(&split)),
         insecure: http.registry.is_insecure(),
-        draining: http.registry.gate().is_closed(),
+        draining: http.registry.seam().is_draining(),
         version: env!("CARGO_PKG_VERSION").into(),
         uptime_ms: millis(http.started_at.elapsed()),
         datacenter: Arc::clone(&http.datacenter),

@@ -90,7 +90,7 @@ fn identity(page: &mut MetricsPage, registry: &Registry, cluster: &str) {
     page.series(&[labels[0], labels[1], ("member_id", &id), labels[2]], 1.0);
     page.family(READY);
     let is_ready =
-        registry.status() == Status::Ready && !registry.reader().is_isolated() && !registry.gate().is_closed();
+        registry.status() == Status::Ready && !registry.reader().is_isolated() && !registry.seam().is_draining();
     page.series(&[], f64::from(u8::from(is_ready)));
 }
 

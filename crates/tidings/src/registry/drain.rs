@@ -52,6 +52,11 @@ impl AgentSeam<'_> {
         self.driver().shared().drain_delay.set(Duration::ZERO);
     }
 
+    /// Whether a drain has begun, or the member has stopped. The gate closes only after the delay of a drain.
+    pub fn is_draining(self) -> bool {
+        self.driver().shared().has_drain_begun.load(Ordering::Relaxed) || self.gate().is_closed()
+    }
+
     /// Whether any drain of this member timed out before it was complete.
     pub fn has_drain_timed_out(self) -> bool {
         self.driver().shared().has_drain_timed_out.load(Ordering::Relaxed)
