@@ -21,7 +21,7 @@ pub(super) struct KeyArgs {
     /// A file with the cluster keys, one per line; # begins a comment
     ///
     /// The member encrypts with the first key and accepts all of them. Other users must not be able to read the file.
-    /// If it belongs to another user, its group may read it. A key can also be given in the environment variable
+    /// Its group may read it. A key can also be given in the environment variable
     /// TIDINGS_KEY.
     #[arg(long, env = "TIDINGS_KEY_FILE", value_name = "FILE")]
     key_file: Option<PathBuf>,
@@ -111,9 +111,10 @@ fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey>, C
     key_file::read_key_file(path, allow_readable).map_err(|error| {
         let (exit, advice) = match &error {
             KeyFileError::Exposed(_) => (Exit::Refused, ", or use --allow-readable-key-file"),
-            KeyFileError::Io(error) if error.kind() == ErrorKind::PermissionDenied => {
-                (Exit::Failed, "; run as a user that may read it, or name a copy with --key-file")
-            }
+            KeyFileError::Io(error) if error.kind() == ErrorKind::PermissionDenied => (
+                Exit::Failed,
+                "; run as a user that may read it, such as one in its group, or name a copy with --key-file",
+            ),
             KeyFileError::Io(error) if error.kind() == ErrorKind::NotFound => {
                 (Exit::Failed, "; copy the cluster's key there, or make one for a new cluster with tidings keygen")
             }
@@ -258,14 +259,16 @@ mod tests {
     #[test]
     fn a_key_file_that_others_can_read_is_refused_unless_allowed() {
         let text = format!("# prod\n\n{}  # of May\n", &*ClusterKey::new(KEY).secret_text());
-        for mode in [0o640, 0o604, 0o644] {
+        for mode in [0o660, 0o604, 0o644] {
             let file = key_file(&text, mode);
             let refusal = read_key_file(file.path(), false).unwrap_err();
             assert_eq!(refusal.exit, Exit::Refused);
             assert!(refusal.to_string().contains(&format!("{mode:03o}")), "{refusal}");
             assert_eq!(read_key_file(file.path(), true).unwrap(), [ClusterKey::new(KEY)]);
         }
-        assert!(read_key_file(key_file(&text, 0o600).path(), false).is_ok());
+        for mode in [0o600, 0o640] {
+            assert!(read_key_file(key_file(&text, mode).path(), false).is_ok());
+        }
     }
 
     #[test]

@@ -366,7 +366,7 @@ mod tests {
                 read => read.map(|_| false).unwrap(),
             }
         };
-        assert_eq!([0o600, 0o640, 0o604].map(refused), [false, true, true]);
+        assert_eq!([0o600, 0o640, 0o660, 0o604].map(refused), [false, false, true, true]);
         // A file of another user, who is `nobody` here. Only root can give a file away.
         if chown(&path, Some(65_534), None).is_ok() {
             assert_eq!([0o440, 0o640, 0o660, 0o444].map(refused), [false, false, true, true]);

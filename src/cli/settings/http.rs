@@ -44,7 +44,7 @@ pub(crate) struct HttpArgs {
     ///
     /// The line `TOKEN register services=web,web-* name=shop` lets a token write only these services.
     /// The line `anonymous read` lets clients without a token read.
-    /// Other users must not be able to read the file. If it belongs to another user, its group may read it.
+    /// Other users must not be able to read the file. Its group may read it.
     /// SIGHUP reads it again.
     /// The client commands take their own token from --token-file or TIDINGS_HTTP_TOKEN.
     #[arg(long, env = "TIDINGS_HTTP_TOKENS", value_name = "FILE")]

@@ -20,7 +20,7 @@ pub enum KeyFileError {
     #[error("{0}")]
     Io(#[from] io::Error),
     /// Other users can read the file.
-    #[error("other users can read it (mode {0:03o}); chmod 600 it")]
+    #[error("other users can read it (mode {0:03o}); chmod 600 it, or 640 to let its group read it")]
     Exposed(u32),
     /// The file is too large to be a key file.
     #[error("it has {0} bytes, the limit is {KEY_FILE_BYTES_MAX}")]
@@ -33,7 +33,7 @@ pub enum KeyFileError {
     Empty,
 }
 
-/// Returns the keys of a file in their order. Unless `allow_readable` is set, other users must not be able to read it.
+/// Returns the keys of a file in their order. Unless `allow_readable` is set, only its owner and group may read it.
 ///
 /// # Errors
 /// See [`KeyFileError`].
@@ -66,17 +66,15 @@ pub fn shown_path(path: &Path) -> String {
     }
 }
 
-/// The mode of a file with secrets, if users other than its owner can read or write it. A file of another user may be
-/// readable by its group, because this process may have no other access to it: Kubernetes mounts secrets like that.
+/// The mode of a file with secrets, if its group can write it, or users outside its group can read or write it. The
+/// group may read it, so that several users of a machine can be members. The answer is the same for every user.
 #[cfg(unix)]
 pub fn mode_if_exposed(metadata: &Metadata) -> Option<u32> {
     use std::os::unix::fs::MetadataExt as _;
-    let is_own = metadata.uid() == rustix::process::geteuid().as_raw();
-    let others = if is_own { 0o066 } else { 0o026 };
-    Some(metadata.mode() & 0o777).filter(|mode| mode & others != 0)
+    Some(metadata.mode() & 0o777).filter(|mode| mode & 0o026 != 0)
 }
 
-/// The mode of a file with secrets, if users other than its owner can read or write it. Unknown on this system.
+/// The mode of a file with secrets, if it gives other users access. Unknown on this system.
 #[cfg(not(unix))]
 pub fn mode_if_exposed(_: &Metadata) -> Option<u32> {
     None
