@@ -130,10 +130,7 @@ fn check_of(spec: CheckSpecJson) -> Result<Check, ErrorResponse> {
     if let Some(interval) = spec.interval_ms {
         check.interval = Duration::from_millis(interval);
     }
-    if let Some(timeout) = spec.timeout_ms {
-        check.timeout = Duration::from_millis(timeout);
-    }
-    check.timeout = check.timeout.min(check.interval);
+    check.timeout = spec.timeout_ms.map_or(check.timeout.min(check.interval), Duration::from_millis);
     check.hold_down = spec.hold.map_or(check.hold_down, |is_on| is_on.then(Default::default));
     check.initial = spec.status.unwrap_or(check.initial);
     check.successes_before_passing = spec.successes_before_passing.unwrap_or(check.successes_before_passing);

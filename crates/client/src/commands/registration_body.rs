@@ -49,7 +49,7 @@ fn check(check: &Check) -> Result<CheckSpecJson, CliFailure> {
         name: check.name.to_string(),
         notes: check.notes.to_string(),
         interval_ms: if_unusual(check.interval, usual.interval).map(millis),
-        timeout_ms: if_unusual(check.timeout, usual.timeout).map(millis),
+        timeout_ms: (check.timeout != usual.timeout || check.states_default_timeout).then(|| millis(check.timeout)),
         hold: if_unusual(check.hold_down.is_some(), usual.hold_down.is_some()),
         status: if_unusual(check.initial, usual.initial),
         successes_before_passing: if_unusual(check.successes_before_passing, usual.successes_before_passing),

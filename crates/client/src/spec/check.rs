@@ -142,7 +142,10 @@ fn kind(target: &str) -> Result<CheckKind, CheckSpecError> {
 fn set(check: &mut Check, key: &str, value: &str) -> Result<(), CheckSpecError> {
     match key {
         "interval" => check.interval = span(key, value)?,
-        "timeout" => check.timeout = span(key, value)?,
+        "timeout" => {
+            check.timeout = span(key, value)?;
+            check.states_default_timeout = check.timeout == tidings_writes::checks::TIMEOUT;
+        }
         "initial" => check.initial = value.to_ascii_lowercase().parse::<Level>()?,
         "id" => check.id = value.into(),
         "name" => check.name = value.into(),

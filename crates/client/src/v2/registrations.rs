@@ -258,7 +258,7 @@ pub struct CheckSpecJson {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub interval_ms: Option<u64>,
-    /// The timeout of a run; 5 s by default, and never more than the interval.
+    /// The timeout of a run; by default 5 s, or the interval if that is shorter.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub timeout_ms: Option<u64>,

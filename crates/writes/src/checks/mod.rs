@@ -95,6 +95,10 @@ pub struct Check {
     /// Whether this is the lease of its instance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_lease: bool,
+    /// Whether a user has written [`TIMEOUT`] as the timeout. `/v2` has another default, so it must be sent then.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub states_default_timeout: bool,
     /// For a TCP check, the port that it tries at the present address of the member, in place of its own address.
     #[serde(skip)]
     #[doc(hidden)]
@@ -133,6 +137,7 @@ impl Check {
             hold_down,
             deregister_critical_after: None,
             is_lease: false,
+            states_default_timeout: false,
             port_at_member: None,
             is_of_own_program: false,
             finds_stalls: false,
