@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::checks::{Check, CheckKind, CheckOutcome, Level, LevelTracker, LevelUpdate};
 use crate::definition::Origin;
+use crate::last_run::Absence;
 use crate::saved::{SavedCheck, SavedLevel};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
@@ -55,6 +56,8 @@ pub(crate) struct CheckState {
     expires: Option<Time>,
     critical_since: Option<Time>,
     stall: Option<ProgramStall>,
+    /// Whether it has been critical since the agent's start without having failed.
+    is_pending: bool,
 }
 
 /// The checked program accepts no connections.
@@ -80,6 +83,7 @@ impl CheckState {
             since_ms: unix_ms,
             checked_ms: None,
             stall: None,
+            is_pending: false,
             expires: expiry(&check, now),
             critical_since: (tracker.level() == Level::Critical).then_some(now),
             tracker,
@@ -98,16 +102,17 @@ impl CheckState {
             return Self::new(check, origin, serial, now, unix_ms);
         }
         let tracker = LevelTracker::with_level(&check, self.level());
-        let Self { output, since_ms, checked_ms, critical_since, .. } = self;
+        let Self { output, since_ms, checked_ms, critical_since, is_pending, .. } = self;
         let new = Self::new(check, origin, serial, now, unix_ms);
-        Self { tracker, output, since_ms, checked_ms, critical_since, ..new }
+        Self { tracker, output, since_ms, checked_ms, critical_since, is_pending, ..new }
     }
 
     /// Restores a saved check with its saved level. A TTL check gets its whole TTL again for the next report.
     pub(crate) fn restored(saved: SavedCheck, serial: u64, now: Time) -> Self {
-        let SavedCheck { check, level, since_ms } = saved;
+        let SavedCheck { check, level, since_ms, is_pending } = saved;
         let mut restored = Self::new(check, Origin::Client, serial, now, since_ms);
         restored.tracker = LevelTracker::with_level(&restored.check, level);
+        restored.is_pending = is_pending;
         restored.critical_since = None;
         restored.note_critical(now);
         restored
@@ -120,6 +125,37 @@ impl CheckState {
             self.since_ms = saved.since_ms;
             self.note_critical(now);
         }
+    }
+
+    /// Applies the rule for saved levels to a check from the data directory. Returns whether its level has changed.
+    ///
+    /// The time until a deregistration begins only with a failure, so that the absence itself costs no registration.
+    pub(crate) fn start_after(&mut self, absence: Absence, unix_ms: u64) -> bool {
+        let is_outdated = self.level() != Level::Critical && !absence.keeps_level_of(&self.check.kind);
+        if is_outdated {
+            self.tracker = LevelTracker::with_level(&self.check, Level::Critical);
+            self.since_ms = unix_ms;
+        }
+        if is_outdated || (self.level() == Level::Critical && self.check.kind.runs_at_interval()) {
+            self.output = Arc::from("no result since the agent has started");
+            self.is_pending = true;
+            self.critical_since = None;
+        }
+        is_outdated
+    }
+
+    /// A copy whose TTL and whose time until a deregistration begin now.
+    pub(crate) fn with_new_deadlines(&self, now: Time) -> Self {
+        Self { expires: expiry(&self.check, now), critical_since: self.critical_since.map(|_| now), ..self.clone() }
+    }
+
+    /// Whether the agent has neither seen it pass nor seen it fail since its start.
+    pub(crate) const fn is_pending(&self) -> bool {
+        self.is_pending
+    }
+
+    pub(crate) fn is_pending_lease(&self) -> bool {
+        self.is_pending && self.check.is_lease
     }
 
     /// Lets the instance stay although this check has been critical for too long.
@@ -156,7 +192,9 @@ impl CheckState {
         let is_stalled = self.check.finds_stalls && outcome.level == Level::Warning;
         self.stall = is_stalled.then(|| self.stall.unwrap_or_else(|| ProgramStall::begin(level, now)));
         let mut update = self.tracker.record_result(now, if is_stalled { Level::Passing } else { outcome.level });
-        update.has_changed = (self.level(), self.mark()) != (level, mark);
+        let was_pending = self.is_pending;
+        self.is_pending &= self.level() == Level::Critical && outcome.level != Level::Critical;
+        update.has_changed = (self.level(), self.mark(), self.is_pending) != (level, mark, was_pending);
         if self.level() != level {
             self.since_ms = unix_ms;
         }
@@ -195,7 +233,7 @@ impl CheckState {
         self.stall.map(|_| Instance::STALLED).or(self.tracker.is_released().then_some(Instance::FLAPPING))
     }
 
-    /// Makes a TTL check critical because no report arrived in time. Returns whether that changed its level.
+    /// Makes a TTL check critical because no report arrived in time. Returns whether that is news.
     ///
     /// The expiry is no report, so the time of the last report stays. The check stays critical until the next report.
     pub(crate) fn expire(&mut self, now: Time, unix_ms: u64, output_revision: &mut u64) -> bool {
@@ -207,9 +245,10 @@ impl CheckState {
         if has_changed {
             self.since_ms = unix_ms;
         }
+        let was_pending = std::mem::take(&mut self.is_pending);
         self.note_critical(now);
         self.set_output(format!("nothing was heard for {ttl:?}"), output_revision);
-        has_changed
+        has_changed || was_pending
     }
 
     /// Notes that the check could not be run, because this machine lacks a resource. This says nothing about the
@@ -246,7 +285,12 @@ impl CheckState {
 
     /// The check as it is saved in the data directory.
     pub(crate) fn to_saved(&self) -> SavedCheck {
-        SavedCheck { check: Check::clone(&self.check), level: self.level(), since_ms: self.since_ms }
+        SavedCheck {
+            check: Check::clone(&self.check),
+            level: self.level(),
+            since_ms: self.since_ms,
+            is_pending: self.is_pending_lease(),
+        }
     }
 
     /// The check as this agent shows it. `instance` is the checked instance, or `None` for a check of the whole member.
@@ -274,7 +318,7 @@ impl CheckState {
     /// Keeps track of since when the check has been critical without a break.
     fn note_critical(&mut self, now: Time) {
         match self.level() {
-            Level::Critical => drop(self.critical_since.get_or_insert(now)),
+            Level::Critical if !self.is_pending => drop(self.critical_since.get_or_insert(now)),
             _ => self.critical_since = None,
         }
     }

@@ -18,6 +18,7 @@ mod entry_definition;
 mod error;
 mod external_node;
 mod instance_table;
+pub mod last_run;
 mod lease;
 pub mod ledger;
 mod registered_instance;

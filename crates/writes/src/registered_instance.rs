@@ -38,6 +38,7 @@ pub(crate) fn health_of(checks: &CheckStates) -> InstanceHealth {
         }),
         lease: match worst(true) {
             None => LeaseState::None,
+            Some(_) if checks.values().any(CheckState::is_pending_lease) => LeaseState::Pending,
             Some(Level::Critical) => LeaseState::Expired,
             Some(_) => LeaseState::Running,
         },

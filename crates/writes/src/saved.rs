@@ -1,8 +1,8 @@
 //! What the data directory holds of the services that clients have registered. After a restart or a crash they are
 //! registered again with their checks.
 //!
-//! A row is written at every change of its registration or of a check's level, but not at every result. After a
-//! restart a check has its saved level and is run soon. A TTL check gets its whole time again for the next report.
+//! A row is written at every change of its registration or of a check's level, but not at every result. The
+//! [last run](crate::last_run) decides whether a saved level still holds.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -148,6 +148,9 @@ pub struct SavedCheck {
     /// When it reached that level, in milliseconds since the Unix epoch.
     #[serde(default)]
     pub since_ms: u64,
+    /// Whether it is a lease that has run out only by the absence of its agent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_pending: bool,
 }
 
 /// The level of a check that the configuration defines. As at a reload, it goes to the check with the same id and kind.

@@ -5,11 +5,13 @@ use std::time::Duration;
 use rand::SeedableRng as _;
 use rand::rngs::Xoshiro256PlusPlus;
 use tidings_core::time::Time;
+use tidings_writes::checks::{Check, Level};
 
 use super::HistoryRun;
 use super::client::{ClientKind, SimulatedClient};
 use super::fleet::AgentFleet;
 use super::plan::{AgentFault, HistoryPlan};
+use super::process::AgentRequest;
 use crate::world::HostIndex;
 
 /// An agent crashes before it has saved a removal. A member with the library must not be the only one that knows of it.
@@ -43,8 +45,19 @@ struct HistoryCase {
 
 enum CaseStep {
     Fault(AgentFault),
-    Register { client: usize, agent: HostIndex },
-    Remove { client: usize, agent: HostIndex },
+    Register {
+        client: usize,
+        agent: HostIndex,
+    },
+    /// The entry has a check that passes everywhere, and must get calls from now on.
+    RegisterChecked {
+        client: usize,
+        agent: HostIndex,
+    },
+    Remove {
+        client: usize,
+        agent: HostIndex,
+    },
 }
 
 impl HistoryCase {
@@ -66,6 +79,14 @@ impl CaseStep {
         let (agent, client, request) = match *self {
             Self::Fault(ref fault) => return run.inject(fault),
             Self::Register { client, agent } => (agent, client, run.clients[client].ask_to_register()),
+            Self::RegisterChecked { client, agent } => {
+                let mut request = run.clients[client].ask_to_register();
+                run.clients[client].note_request(run.fleet.condition(agent));
+                if let AgentRequest::Register(_, checks) = &mut request {
+                    checks.push(Check::tcp("10.1.0.1:1").with_initial(Level::Passing));
+                }
+                (agent, client, request)
+            }
             Self::Remove { client, agent } => (agent, client, run.clients[client].ask_to_remove()),
         };
         run.fleet.request(agent, client, request, &run.clients[client].rights);
@@ -92,6 +113,19 @@ fn all_views_agree_after_an_unanswered_removal_without_a_partition() {
     let mut case = unanswered_removal();
     case.steps.retain(|(_, step)| !matches!(step, CaseStep::Fault(AgentFault::CutOff(_))));
     for seed in 1..=5 {
+        assert_eq!(case.violation(seed), None);
+    }
+}
+
+#[test]
+fn a_stand_in_keeps_the_calls_until_the_rebooted_holder_has_checked_the_entry() {
+    let steps = vec![
+        (3_000, CaseStep::RegisterChecked { client: 0, agent: 0 }),
+        (5_000, CaseStep::Fault(AgentFault::Crash(0))),
+        (12_000, CaseStep::Fault(AgentFault::Start(0))),
+    ];
+    let case = HistoryCase { agents: 3, clients: vec![ClientKind::Lasting], steps };
+    for seed in 1..=10 {
         assert_eq!(case.violation(seed), None);
     }
 }

@@ -288,7 +288,7 @@ impl SimulatedClient {
         let ip = if self.is_at_holders_address { [0; 4] } else { [10, 1, 0, 1] };
         let instance = Instance::new(SERVICE, SocketAddr::from((ip, self.version))).expect("the name is valid");
         let instance = instance.with_id(self.key.as_str()).with_meta(key, value);
-        (ModelEffect::Register(self.version), AgentRequest::Register(Box::new(instance)))
+        (ModelEffect::Register(self.version), AgentRequest::Register(Box::new(instance), Vec::new()))
     }
 
     fn removal(&mut self, rng: &mut Xoshiro256PlusPlus) -> (ModelEffect, AgentRequest) {

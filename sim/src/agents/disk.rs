@@ -7,10 +7,14 @@ use std::time::Duration;
 use rand::RngExt as _;
 use rand::rngs::Xoshiro256PlusPlus;
 use tidings_core::journal::{DataDirError, JournalEntry, JournalText, JournalWrite};
+use tidings_core::ledger::IdSpace;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
+use tidings_writes::last_run::{LastRun, RUN_NOTED_EVERY, RunEnd};
 use tidings_writes::saved::SavedInstance;
 use tidings_writes::{AgentWrites, LocalServiceError, SavedFiles};
+
+use super::saved_health::MachineHistory;
 
 /// The longest time that a disk takes for a save.
 const SAVE_MAX: Duration = Duration::from_millis(60);
@@ -27,6 +31,10 @@ pub(super) struct AgentDisk {
     saved: BTreeSet<RegistrationId>,
     saving: Vec<RegistrationId>,
     has_failed: bool,
+    /// The last run, and when it was last noted.
+    last_run: Option<(LastRun, Time)>,
+    has_noted_this_run: bool,
+    pub(super) machine: MachineHistory,
 }
 
 /// Each registration of a client has another port.
@@ -38,21 +46,44 @@ fn registration_id(entry: &SavedInstance) -> Option<RegistrationId> {
 
 impl AgentDisk {
     /// What a starting agent finds.
-    pub(super) fn recover(&mut self) -> SavedFiles {
+    pub(super) fn recover(&mut self, now: Time) -> SavedFiles {
         let instances = self.instances.recover();
         self.saved = instances.iter().filter_map(registration_id).collect();
-        SavedFiles { statements: self.statements.recover(), instances, ..SavedFiles::default() }
+        self.has_noted_this_run = false;
+        let boot_id = self.machine.boot_id();
+        let absence = self.last_run.as_ref().map(|(run, at)| run.absence(now.since(*at), Some(&boot_id)));
+        let absence = absence.unwrap_or_default();
+        SavedFiles { statements: self.statements.recover(), instances, absence, ..SavedFiles::default() }
+    }
+
+    /// Notes the run when the saver of a real agent does.
+    pub(super) fn note_run(&mut self, agent: &AgentWrites, end: RunEnd, now: Time) {
+        if !self.has_noted_this_run && !agent.has_replaced_outdated_levels() {
+            return;
+        }
+        let is_recent = |(run, at): &(LastRun, Time)| run.end == end && now.since(*at) < RUN_NOTED_EVERY;
+        if !self.has_noted_this_run || !self.last_run.as_ref().is_some_and(is_recent) {
+            self.last_run = Some((LastRun { boot_id: Some(self.machine.boot_id()), end }, now));
+        }
+        self.has_noted_this_run = true;
+        self.machine.note_run(end, now);
     }
 
     /// A disk with what this one has synced.
     pub(super) fn backup(&self) -> Self {
         let copy = |file: &SimulatedFile| SimulatedFile { bytes: file.bytes.clone(), ..SimulatedFile::default() };
-        Self { statements: copy(&self.statements), instances: copy(&self.instances), ..Self::default() }
+        Self {
+            statements: copy(&self.statements),
+            instances: copy(&self.instances),
+            last_run: self.last_run.clone(),
+            machine: self.machine.clone(),
+            ..Self::default()
+        }
     }
 
     /// Other agents drop what a copy replaces, so it must be saved first. A disk that fails delays nothing.
     pub(super) fn allows_publication(&self, copy: &Instance) -> bool {
-        self.has_failed || self.saved.contains(&(copy.id.clone(), copy.address.port))
+        self.has_failed || IdSpace::of(copy).is_none() || self.saved.contains(&(copy.id.clone(), copy.address.port))
     }
 
     pub(super) const fn busy_until(&self) -> Option<Time> {

@@ -10,6 +10,7 @@ use tidings_core::node::Node;
 use tidings_core::records::RestartPhase;
 use tidings_core::time::Time;
 use tidings_writes::WriteRights;
+use tidings_writes::last_run::RunEnd;
 
 use super::disk::AgentDisk;
 use super::plan::{AgentCondition, AgentFault, HistoryPlan};
@@ -23,6 +24,8 @@ const JOIN_WAIT: Duration = Duration::from_secs(2);
 const LOAD_MAX: Duration = Duration::from_millis(500);
 
 const DRAIN_WITHIN: Duration = Duration::from_millis(500);
+
+const RESTART_WITHIN_S: u16 = 30;
 
 pub(super) struct GivenAnswer {
     pub(super) agent: HostIndex,
@@ -38,6 +41,7 @@ pub(super) struct AgentFleet {
     ended: BTreeSet<HostIndex>,
     pub(super) bounds: LedgerBounds,
     conditions: Vec<AgentCondition>,
+    has_programs: bool,
     backups: BTreeMap<HostIndex, AgentDisk>,
 }
 
@@ -51,6 +55,7 @@ struct AgentHost {
     is_paused: bool,
     is_retiring: bool,
     is_lost: bool,
+    is_rebooting: bool,
 }
 
 impl AgentFleet {
@@ -59,8 +64,16 @@ impl AgentFleet {
         world.attach_programs();
         world.set_loss(plan.loss);
         let (hosts, answers, ended, backups) = Default::default();
-        let mut fleet =
-            Self { world, hosts, answers, ended, bounds: plan.bounds, conditions: plan.conditions.clone(), backups };
+        let mut fleet = Self {
+            world,
+            hosts,
+            answers,
+            ended,
+            bounds: plan.bounds,
+            conditions: plan.conditions.clone(),
+            has_programs: plan.has_programs,
+            backups,
+        };
         for host in 0..=plan.agents {
             let seeds: Vec<_> = (0..plan.agents).filter(|seed| *seed != host).collect();
             fleet.world.add_node(&seeds);
@@ -159,15 +172,23 @@ impl AgentFleet {
     }
 
     pub(super) fn inject(&mut self, fault: &AgentFault) {
-        let announcement = Input::SetRestart(RestartPhase::Announced { seconds: 30 });
+        let announcement = Input::SetRestart(RestartPhase::Announced { seconds: RESTART_WITHIN_S });
         match *fault {
             AgentFault::Retire(host) => self.hosts[host].is_retiring = true,
             AgentFault::Kill(host) => self.world.kill(host),
-            AgentFault::Crash(host) => self.world.crash(host),
-            AgentFault::Stop(host) => self.world.drain(host, DRAIN_WITHIN).expect("it has not left"),
+            AgentFault::Crash(host) => {
+                self.hosts[host].is_rebooting = true;
+                self.world.crash(host);
+            }
+            AgentFault::Reboot(host) => self.hosts[host].is_rebooting = true,
+            AgentFault::Stop(host) => {
+                self.process(host).ending = RunEnd::Stop;
+                self.world.drain(host, DRAIN_WITHIN).expect("it has not left");
+            }
             AgentFault::AnnounceRestart(host) => {
                 // A real agent closes its ports first, and ends its start before that.
                 self.hosts[host].is_retiring = true;
+                self.process(host).ending = RunEnd::Restart { within_ms: u64::from(RESTART_WITHIN_S) * 1_000 };
                 self.world.give_input(host, announcement).expect("it has not left");
             }
             AgentFault::Leave(host) => self.world.leave(host).expect("it has not left"),
@@ -209,6 +230,12 @@ impl AgentFleet {
         } else {
             self.world.replace(host);
         }
+        let AgentHost { disk, is_lost, is_rebooting, .. } = &mut self.hosts[host];
+        if let Some(disk) = disk
+            && (*is_lost || *is_rebooting)
+        {
+            disk.machine.boot(self.world.now());
+        }
         self.begin_process(host);
     }
 
@@ -246,7 +273,7 @@ impl AgentFleet {
             let _ = self.world.give_input(agent, Input::StartAlone);
         }
         if loads_at.take_if(|at| *at <= now).is_some() {
-            *process = process.take().map(|process| process.load(&mut self.world, condition));
+            *process = process.take().map(|process| process.load(&mut self.world, condition, self.has_programs));
             let _ = self.world.give_input(agent, Input::SetRestart(RestartPhase::Restored));
         }
         let Some(process) = process else { return };

@@ -3,7 +3,7 @@
 //! The agents run the [writes](tidings_writes) and the journals of real agents on simulated nodes. An agent must
 //! save a copy before it publishes it, and read back what it has acknowledged. After the faults, all views must agree
 //! with the model, and exactly one agent must hold each instance. All the time, entries must be listed without a gap,
-//! and writes without rights must be refused.
+//! writes without rights must be refused, and saved health must not pass for proof of health.
 
 #[cfg(test)]
 mod cases;
@@ -16,6 +16,7 @@ mod model;
 mod plan;
 mod process;
 mod rights;
+mod saved_health;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -38,6 +39,9 @@ use process::{AgentAnswer, AgentProcess};
 
 /// The number of clients in a history.
 const CLIENTS: usize = 12;
+
+/// Every so many seeds, each agent checks a program, and machines are also rebooted cleanly.
+const REBOOTS_EVERY: u64 = 4;
 
 /// How long after the faults the members must have found each other.
 const SETTLED_WITHIN: Duration = Duration::from_secs(120);
@@ -71,6 +75,9 @@ fn run_history(seed: u64) -> HistoryOutcome {
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
     let mut plan = HistoryPlan::draw(&mut rng);
     plan.draw_conditions(&mut rng.clone());
+    if seed.is_multiple_of(REBOOTS_EVERY) {
+        plan.draw_reboots(&mut rng);
+    }
     let clients = (0..CLIENTS).map(|number| draw_client(number, &plan, &mut rng)).collect();
     let mut run = HistoryRun::new(AgentFleet::new(seed, &plan), clients, rng);
     let result = catch_unwind(AssertUnwindSafe(|| run.run(&plan)));
@@ -267,10 +274,16 @@ impl HistoryRun {
     }
 }
 
-/// These seeds cross the limit on tombstones just when a partition ends, or an agent joins.
 #[cfg(test)]
 mod tests {
     use super::run_history;
+
+    #[test]
+    fn a_reboot_does_not_end_the_override_of_a_eureka_instance() {
+        assert_eq!(run_history(68).violation, None);
+    }
+
+    // The next seeds cross the limit on tombstones just when a partition ends, or an agent joins.
 
     #[test]
     fn an_evicted_tombstone_takes_along_only_the_changes_that_it_has_ended() {

@@ -32,6 +32,8 @@ pub(super) enum AgentFault {
     Stop(HostIndex),
     AnnounceRestart(HostIndex),
     Leave(HostIndex),
+    /// The host boots again before the next start.
+    Reboot(HostIndex),
     Start(HostIndex),
     Pause(HostIndex),
     Continue(HostIndex),
@@ -61,6 +63,8 @@ pub(super) enum AgentCondition {
 pub(super) struct HistoryPlan {
     pub(super) agents: usize,
     pub(super) has_disks: bool,
+    /// Whether each agent runs the check of a program on its machine.
+    pub(super) has_programs: bool,
     /// How far each wall clock is ahead, in seconds.
     pub(super) clock_errors: Vec<i64>,
     pub(super) loss: f64,
@@ -106,6 +110,19 @@ impl HistoryPlan {
             self.conditions.resize(self.agents, AgentCondition::Healthy);
             self.conditions.rotate_right(rng.random_range(0..self.agents));
         }
+    }
+
+    /// Adds the programs, and reboots the host in some stops and planned restarts.
+    pub(super) fn draw_reboots(&mut self, rng: &mut Xoshiro256PlusPlus) {
+        self.has_programs = true;
+        for (at, fault) in self.steps.clone() {
+            if let AgentFault::Stop(host) | AgentFault::Leave(host) = fault
+                && rng.random_bool(0.5)
+            {
+                self.steps.push((at, AgentFault::Reboot(host)));
+            }
+        }
+        self.steps.sort_by_key(|(at, _)| *at);
     }
 
     pub(super) fn has_small_bounds(&self) -> bool {

@@ -13,15 +13,18 @@ use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
 use tidings_core::view::{Service, View};
 use tidings_writes::checks::{CHECK_TEXT_BYTES_MAX, Check, CheckKind, CheckOutcome, Level};
+use tidings_writes::last_run::RunEnd;
 use tidings_writes::ledger::Removal;
 use tidings_writes::{
     AgentSetup, AgentWrites, Lease, LocalServiceError, Origin, WriteRights, WriteTicket, lease_check_id,
 };
 
+use super::client::SERVICE;
 use super::disk::AgentDisk;
 use super::entries::AGENT_REASON;
 use super::plan::AgentCondition;
 use super::rights::check_rights;
+use super::saved_health::{SimulatedChecks, register_program};
 use crate::world::{HostIndex, World};
 
 /// How long an instance stays after its lease has run out. That is longer than any history.
@@ -30,7 +33,8 @@ const DEREGISTER_AFTER: Duration = Duration::from_secs(3_600);
 /// What a client or an operator asks of an agent.
 #[derive(Clone, Debug)]
 pub(super) enum AgentRequest {
-    Register(Box<Instance>),
+    /// Only an entry gets the checks.
+    Register(Box<Instance>, Vec<Check>),
     /// Renews a session, or a lease of Eureka.
     Renew(Key, Option<SessionKey>),
     Remove(Removal),
@@ -59,6 +63,9 @@ pub(super) struct AgentProcess {
     pub(super) disk: Option<AgentDisk>,
     /// Whether the node is at its limit of changes in a second, as it is after a burst of 20,000.
     pub(super) is_rate_limited: bool,
+    /// How it is going to end.
+    pub(super) ending: RunEnd,
+    checks: SimulatedChecks,
     clients: BTreeMap<WriteTicket, usize>,
     answers: Vec<(usize, AgentAnswer)>,
 }
@@ -84,6 +91,8 @@ impl AgentProcess {
             snapshots: Vec::new(),
             disk,
             is_rate_limited: false,
+            ending: RunEnd::Unannounced,
+            checks: SimulatedChecks::default(),
             clients: BTreeMap::new(),
             answers: Vec::new(),
         }
@@ -133,12 +142,20 @@ impl AgentProcess {
     }
 
     /// Reads the disk, and takes requests from now on.
-    pub(super) fn load(mut self, world: &mut World, condition: AgentCondition) -> Self {
+    pub(super) fn load(mut self, world: &mut World, condition: AgentCondition, has_program: bool) -> Self {
         self.follow(world);
         let ProcessWrites::Program(member) = self.writes else { return self };
         let setup = AgentSetup { name: "agent".into(), describe_weights: |_, _, _| None };
-        let mut agent = AgentWrites::start(*member, setup, self.disk.as_mut().map(AgentDisk::recover));
+        let saved = self.disk.as_mut().map(|disk| disk.recover(world.now()));
+        let rows = saved.as_ref().map(|saved| saved.instances.clone()).unwrap_or_default();
+        let mut agent = AgentWrites::start(*member, setup, saved);
         while agent.restore_next().is_none() {}
+        if let Some(disk) = &mut self.disk {
+            disk.machine.check_start(&rows, &agent, world.now());
+            if has_program {
+                register_program(&mut agent);
+            }
+        }
         set_condition(&mut agent, condition);
         if self.host == 0 {
             make_journal_large(&mut agent);
@@ -154,6 +171,9 @@ impl AgentProcess {
     /// Ends the process. Returns its disk, and the clients that get no answer.
     pub(super) fn end(mut self, world: &mut World) -> (Option<AgentDisk>, Vec<usize>) {
         if let Some(disk) = &mut self.disk {
+            if let ProcessWrites::Agent(agent) = &self.writes {
+                disk.note_run(agent, self.ending, world.now());
+            }
             disk.crash(world.rng());
         }
         (self.disk, self.clients.into_values().collect())
@@ -162,6 +182,11 @@ impl AgentProcess {
     pub(super) fn request(&mut self, world: &mut World, client: usize, request: AgentRequest, rights: &WriteRights) {
         self.follow(world);
         let ProcessWrites::Agent(agent) = &mut self.writes else { return };
+        match (&request, &mut self.disk) {
+            (AgentRequest::Register(instance, _), Some(disk)) => disk.machine.note_sign_of_life(&instance.id),
+            (AgentRequest::Renew(id, _), Some(disk)) => disk.machine.note_sign_of_life(id),
+            _ => {}
+        }
         match write(agent, request, rights) {
             Ok(ticket) => drop(self.clients.insert(ticket, client)),
             Err(answer) => self.answers.push((client, answer)),
@@ -174,7 +199,7 @@ impl AgentProcess {
             ProcessWrites::Program(writes) => writes.next_wake(),
             ProcessWrites::Agent(writes) => writes.next_wake(),
         };
-        writes.into_iter().chain(self.disk.as_ref().and_then(AgentDisk::busy_until)).min()
+        writes.into_iter().chain(self.disk.as_ref().and_then(AgentDisk::busy_until)).chain(self.checks.next_run()).min()
     }
 
     /// Takes one turn, as the driver and the saver of a real agent do.
@@ -189,6 +214,8 @@ impl AgentProcess {
         let ProcessWrites::Agent(agent) = &mut self.writes else { return };
         if let Some(disk) = &mut self.disk {
             disk.save(agent, world.now(), world.rng());
+            disk.note_run(agent, RunEnd::Unannounced, world.now());
+            self.checks.run_due(agent, &mut disk.machine, world.now());
         }
         for (ticket, answer) in agent.take_answers() {
             let answer = match answer {
@@ -220,7 +247,7 @@ impl AgentProcess {
         self.writes().follow(node, &mut reports);
         if !reports.is_empty() {
             reports.iter().for_each(|report| self.view.apply_report(report));
-            self.snapshots.extend(self.view.publish());
+            self.snapshots.extend(self.view.publish().into_iter().filter(|service| &**service.name() == SERVICE));
         }
     }
 
@@ -236,6 +263,9 @@ impl AgentProcess {
             Input::Register(copy) => {
                 let is_allowed = self.disk.as_ref().is_none_or(|disk| disk.allows_publication(&copy));
                 assert!(is_allowed, "{} is published at {} before it is saved", copy.id, self.host);
+                if let Some(disk) = &self.disk {
+                    disk.machine.check_publication(&copy);
+                }
                 world.register(self.host, Instance::clone(&copy))
             }
             Input::Withdraw(key) => world.withdraw(self.host, &key),
@@ -248,8 +278,8 @@ impl AgentProcess {
 /// Makes the write that the agent's APIs make for this request.
 fn write(agent: &mut AgentWrites, request: AgentRequest, rights: &WriteRights) -> Result<WriteTicket, AgentAnswer> {
     let written = match request {
-        AgentRequest::Register(instance) => match NamedLease::of(&instance) {
-            None => agent.register_lasting(*instance, Vec::new(), rights),
+        AgentRequest::Register(instance, checks) => match NamedLease::of(&instance) {
+            None => agent.register_lasting(*instance, checks, rights),
             Some(NamedLease { session, ttl }) => {
                 let entered = session.map_or(Ok(()), |session| agent.ledger_mut().enter_session(session, ttl));
                 entered.map_err(|_| AgentAnswer::NotFound)?;

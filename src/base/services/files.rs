@@ -67,7 +67,7 @@ mod tests {
     use tidings_writes::saved::SavedCheck;
 
     fn check(kind: CheckKind) -> SavedCheck {
-        SavedCheck { check: Check::new(kind).with_id("c"), level: Level::Passing, since_ms: 7 }
+        SavedCheck { check: Check::new(kind).with_id("c"), level: Level::Passing, since_ms: 7, is_pending: false }
     }
 
     /// Entries that together use every field and every kind of check that can be saved.

@@ -17,6 +17,7 @@ mod maintenance;
 pub mod owner;
 #[doc(hidden)]
 pub mod requester;
+mod run_file;
 mod running;
 mod saver;
 #[doc(hidden)]
@@ -38,6 +39,8 @@ use tidings::driver::name_counters::NamedCounts;
 use tidings::registry::{DrainedInstance, Registry};
 use tidings_core::own::{FieldChange, InstanceChange};
 use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::view::StopReason;
+use tidings_writes::last_run::RunEnd;
 use tidings_writes::{AgentWrites, BatchError, RemovalReach};
 
 use self::access::{check_id_of_check, check_ids_of_checks};
@@ -60,6 +63,10 @@ pub use tidings_writes::{
 /// A tag with which `tidings run` names the processes of its program that it had to kill.
 #[doc(hidden)]
 pub const PROGRAM_KILLED_TAG: &str = "tidings-killed";
+
+/// A tag with which `tidings run` says that its program has stopped serving before the drain was over.
+#[doc(hidden)]
+pub const NOT_DRAINED_TAG: &str = "tidings-not-drained";
 
 /// The services registered at this agent. Clones are handles to the same registrations.
 ///
@@ -99,9 +106,19 @@ impl LocalServices {
     /// member has left. A failure is logged, and loses nothing.
     #[doc(hidden)]
     pub async fn close_files(&self) {
+        let has_left = self.registry().reader().stop_reason() == Some(StopReason::Left);
+        self.close_files_after(if has_left { RunEnd::Stop } else { RunEnd::Unannounced }).await;
+    }
+
+    /// Like [`close_files`](Self::close_files), but a start `within` this time keeps the levels of all checks.
+    #[doc(hidden)]
+    pub async fn close_files_for_restart(&self, within: Duration) {
+        self.close_files_after(RunEnd::Restart { within_ms: within.as_millis() as u64 }).await;
+    }
+
+    async fn close_files_after(&self, end: RunEnd) {
         let Some(saver) = &self.shared.saver else { return };
-        let is_locked = self.registry().reader().stop_reason().is_none();
-        if let Err(LocalServiceError::NotSaved(error)) = saver.close(is_locked).await {
+        if let Err(LocalServiceError::NotSaved(error)) = saver.close(&self.shared, end).await {
             tracing::warn!(target: SERVICES_LOG, %error, "an older version may refuse the file of registered services");
         }
     }

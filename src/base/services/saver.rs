@@ -8,12 +8,14 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::files::{self, SERVICES, STATEMENTS, WITHHELD};
+use super::run_file::RunFile;
 use super::running::{LocalServicesInner, WriteSignals};
 use super::{LocalServiceError, SERVICES_LOG};
 use tidings::driver::unix_ms;
-use tidings::store::data_dir::DataDirError;
+use tidings::store::data_dir::{self, DataDirError};
 use tidings::store::journal::{Journal, JournalEntry};
 use tidings::store::state_file::{StateFile, StateFileContent};
+use tidings_writes::last_run::{RUN_NOTED_EVERY, RunEnd};
 use tidings_writes::saved::SavedInstance;
 use tidings_writes::{AgentWrites, SaveBatch, SavedFiles};
 
@@ -37,18 +39,26 @@ pub(super) struct Journals {
     levels: Journal,
     statements: Journal,
     withheld: Journal,
+    run: RunFile,
 }
 
 /// Saves whenever that is due, until the last handle of the services is dropped.
 pub(super) fn keep_saving(shared: Weak<LocalServicesInner>, signals: Arc<WriteSignals>) -> impl Future<Output = ()> {
     let task = SaverTask(shared);
     async move {
+        let mut next_note = Instant::now();
         loop {
-            signals.save_is_due.notified().await;
+            let _ = timeout_at(next_note, signals.save_is_due.notified()).await;
             let Some(shared) = task.0.upgrade() else { return };
-            if let Some(saver) = shared.saver.as_ref().filter(|_| shared.with(|writes| writes.is_save_due())) {
+            let Some(saver) = &shared.saver else { return };
+            if shared.with(|writes| writes.is_save_due()) {
                 saver.save(&shared).await;
             }
+            let is_note_due = next_note <= Instant::now();
+            if is_note_due {
+                next_note = Instant::now() + RUN_NOTED_EVERY;
+            }
+            saver.note_run(&shared, is_note_due);
         }
     }
 }
@@ -71,14 +81,26 @@ impl ServicesSaver {
         let (withheld, kept) = read::<SavedInstance>(WITHHELD, &dir, unix_s).await?;
         let path = dir.clone();
         let (levels, found_levels) = blocking(move || files::open_levels(&path, unix_s)).await?;
+        let run = RunFile::new(&dir);
+        let (absence, run) = blocking(move || (run.absence(), run)).await?;
         let saved = SavedFiles {
+            absence,
             lost: found.lost + stated.lost + kept.lost + found_levels.lost,
             instances: found.entries,
             statements: stated.entries,
             levels: found_levels.entries,
             withheld: kept.entries,
         };
-        Ok((Self { dir, saved: Arc::new(Mutex::new(Journals { services, levels, statements, withheld })) }, saved))
+        Ok((Self { dir, saved: Arc::new(Mutex::new(Journals { services, levels, statements, withheld, run })) }, saved))
+    }
+
+    /// Notes that the agent runs: as early as it may, and then whenever that `is_due`.
+    fn note_run(&self, shared: &LocalServicesInner, is_due: bool) {
+        let Ok(mut files) = Arc::clone(&self.saved).try_lock_owned() else { return };
+        let is_needed = is_due || !files.run.is_written();
+        if is_needed && shared.registry.reader().stop_reason().is_none() && files.may_note_run(shared) {
+            tokio::task::spawn_blocking(move || files.run.note(RunEnd::Unannounced));
+        }
     }
 
     async fn save(&self, shared: &LocalServicesInner) {
@@ -113,11 +135,20 @@ impl ServicesSaver {
         written?.map_err(LocalServiceError::NotSaved)
     }
 
-    /// See [`Journal::close`].
-    pub(super) async fn close(&self, is_locked: bool) -> Result<(), LocalServiceError> {
+    /// Notes how the run ends, and [closes](Journal::close) the journals.
+    pub(super) async fn close(&self, shared: &LocalServicesInner, end: RunEnd) -> Result<(), LocalServiceError> {
+        let is_locked = shared.registry.reader().stop_reason().is_none();
+        let dir = self.dir.clone();
         let close = async {
             let mut files = Arc::clone(&self.saved).lock_owned().await;
-            blocking(move || files.services.close(is_locked).and_then(|()| files.levels.close(is_locked))).await
+            let may_note_run = files.may_note_run(shared);
+            let write = move || {
+                if may_note_run && let Ok(_lock) = (!is_locked).then(|| data_dir::lock(&dir)).transpose() {
+                    files.run.note(end);
+                }
+                files.services.close(is_locked).and_then(|()| files.levels.close(is_locked))
+            };
+            blocking(write).await
         };
         let closed = timeout(CLOSE_WAIT_MAX, close).await;
         closed.unwrap_or_else(|_| Ok(Err(hangs(&self.dir, CLOSE_WAIT_MAX))))?.map_err(LocalServiceError::NotSaved)
@@ -125,6 +156,10 @@ impl ServicesSaver {
 }
 
 impl Journals {
+    fn may_note_run(&self, shared: &LocalServicesInner) -> bool {
+        self.run.is_written() || shared.with(|writes| writes.has_replaced_outdated_levels())
+    }
+
     /// Returns the error of the levels apart, because no client waits for them.
     fn write(&mut self, changes: SaveBatch) -> Result<Option<DataDirError>, DataDirError> {
         // All journals get their changes first, because no later batch has them again if a commit fails.

@@ -130,14 +130,14 @@ async fn run_until_left(
         second.exit_now()
     });
     // A drain that has begun cannot be taken back.
-    let is_restart = ending == Ending::Restart && !agent.registry.gate().is_closed();
+    let is_restart = ending == Ending::Restart && !agent.registry.seam().is_draining();
     if let Some(within) = is_restart.then(|| restart::back_within(args)).flatten() {
         let limit = CONFIRM_WAIT_MAX + LEAVE_WAIT_MAX;
         notify.stopping(limit);
         // The servers close first: once the member has left, its own view lacks the instances that the others keep.
         servers.close().await;
         let left = leave_within(limit, restart::leave(&agent.registry, within)).await;
-        agent.services.close_files().await;
+        agent.services.close_files_for_restart(within).await;
         return left;
     }
     let limit = args.drain_delay + args.drain_timeout + LEAVE_WAIT_MAX;

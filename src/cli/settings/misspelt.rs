@@ -9,8 +9,8 @@ use tidings_client::spec::nearest;
 
 const PREFIX: &str = "TIDINGS_";
 
-/// Secrets have no flag, because other users can read a command line. The last one only replaces a default.
-const WITHOUT_FLAG: [&str; 3] = ["KEY", "HTTP_TOKEN", "DEFAULT_OUTPUT"];
+/// Secrets have no flag, because other users can read a command line. The systemd unit sets the last two.
+const WITHOUT_FLAG: [&str; 4] = ["KEY", "HTTP_TOKEN", "DEFAULT_OUTPUT", "BOOT_ID"];
 
 /// A warning for each misspelt variable. It lacks the value, which may be a secret.
 pub(crate) fn variables(tidings: &Command) -> Vec<String> {

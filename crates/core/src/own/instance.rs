@@ -83,6 +83,8 @@ pub enum LeaseState {
     Running,
     /// The lease has run out.
     Expired,
+    /// It has run out by the absence of its agent, and its client may yet renew it.
+    Pending,
 }
 
 /// One instance of this member.

@@ -7,7 +7,7 @@ use super::changes::{Maintenance, OperatorChanges};
 use super::instance::{InstanceHealth, LeaseState, OwnInstance, OwnerKind};
 use crate::membership::{NodeId, Peer};
 use crate::records::shared::WeightOverride;
-use crate::records::shared::metadata::WEIGHT_SET;
+use crate::records::shared::metadata::{LEASE_PENDING, WEIGHT_SET};
 use crate::records::{Instance, InstanceStatus};
 use crate::view::ViewReader;
 use crate::wire::encode_instance;
@@ -46,9 +46,10 @@ pub(super) fn published(own: &OwnInstance, member: &MemberCondition) -> Arc<Inst
     let mut record = Instance::clone(&own.stated).published_at(member.address);
     record.status = status(own, member);
     record.weight = own.weight();
-    if own.health.lease == LeaseState::Expired {
+    if matches!(own.health.lease, LeaseState::Expired | LeaseState::Pending) {
         let otherwise = std::mem::replace(&mut record.status, InstanceStatus::Critical);
-        record = record.with_meta(Instance::LEASE_EXPIRED, otherwise.as_str());
+        let value = if own.health.lease == LeaseState::Pending { LEASE_PENDING } else { otherwise.as_str() };
+        record = record.with_meta(Instance::LEASE_EXPIRED, value);
     }
     if record.status == InstanceStatus::Warning {
         record.weight = own.health.warning_weight.unwrap_or(record.weight);

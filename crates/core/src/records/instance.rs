@@ -114,7 +114,7 @@ impl Instance {
     pub const WEIGHT_DEFAULT: u32 = 1;
 
     /// A metadata key that an agent adds while the lease of an instance has run out. The value is the status that the
-    /// instance would have otherwise.
+    /// instance would have otherwise, or `pending` if the lease has run out only by the absence of its agent.
     pub const LEASE_EXPIRED: &'static str = "tidings-lease-expired";
 
     /// A metadata key that marks an instance whose program stands still.

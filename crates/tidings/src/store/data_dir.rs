@@ -188,7 +188,8 @@ fn make_private(path: &Path) -> io::Result<()> {
 
 /// The lock of a data directory.
 #[derive(Debug)]
-pub(crate) struct DirLock(NotForChildren<File>);
+#[doc(hidden)]
+pub struct DirLock(NotForChildren<File>);
 
 impl Drop for DirLock {
     fn drop(&mut self) {
@@ -197,7 +198,9 @@ impl Drop for DirLock {
     }
 }
 
-pub(crate) fn lock(dir: &Path) -> Result<DirLock, DataDirError> {
+/// Locks a data directory, or fails if another process has it.
+#[doc(hidden)]
+pub fn lock(dir: &Path) -> Result<DirLock, DataDirError> {
     let path = dir.join(LOCK);
     // Any user that can read the lock file can lock it, and so prevent this member from starting.
     restrict(&path);

@@ -206,10 +206,9 @@ impl AgentWrites {
         if let Some(replaced) = replaced {
             return replaced.redefined(check, origin, serial, now, unix_ms);
         }
-        let saved = self.restoring.levels.get(&check.id).filter(|_| origin == Origin::Program);
         let mut state = CheckState::new(check, origin, serial, now, unix_ms);
-        if let Some(saved) = saved {
-            state.resume(saved, now);
+        if origin == Origin::Program {
+            self.resume_check(&mut state);
         }
         state
     }
@@ -256,7 +255,10 @@ impl AgentWrites {
     /// Tells the instances what the checks of one of them have found, or with `None` those of the member.
     pub(super) fn update_health(&mut self, of: Option<&Key>) {
         match of {
-            None => self.own.set_member_health(self.table.checks_of(None).map(health_of).unwrap_or_default()),
+            None => {
+                self.own.set_member_health(self.table.checks_of(None).map(health_of).unwrap_or_default());
+                self.update_entry_definitions();
+            }
             Some(id) => {
                 if let Some(health) = self.registered(id).map(|(own, registration)| self.health(own, registration)) {
                     self.own.set_health(id, health);

@@ -5,9 +5,10 @@ use std::time::Duration;
 use super::AgentWrites;
 use super::saving::checks_of_clients;
 use super::standing_in::is_entry;
+use crate::check_state::CheckState;
 use crate::checks::Level;
 use crate::entry_definition::EntryDefinition;
-use crate::registered_instance::RegisteredInstance;
+use crate::registered_instance::{CheckStates, RegisteredInstance};
 use crate::rule_keys::HOLDER_ZONE;
 use crate::saved::{HolderMaintenance, SavedCheck};
 use tidings_core::ledger::{Rank, SharedId};
@@ -40,7 +41,10 @@ impl AgentWrites {
             warning_weight: registration.warning_weight,
             checks: checks_of_clients(&registration.checks),
             holder_maintenance: inherited.clone().or_else(|| self.maintenance_to_pass_on(own)),
-            needs_second_opinion: is_stand_in && self.needs_second_opinion(own.stated(), registration),
+            needs_second_opinion: match is_stand_in {
+                true => self.needs_second_opinion(own.stated(), registration),
+                false => self.has_pending_check(registration),
+            },
         };
         InstanceHealth {
             definition: definition.to_json(own.stated()),
@@ -65,7 +69,7 @@ impl AgentWrites {
         self.update_health(Some(key));
     }
 
-    /// Call this when the zone or the maintenance of the member has changed.
+    /// Call this when the zone, the health or the maintenance of the member has changed.
     pub(super) fn update_entry_definitions(&mut self) {
         let entries = self.ids().filter(|id| self.own.get(id).is_some_and(is_entry));
         for id in entries.cloned().collect::<Vec<_>>() {
@@ -104,6 +108,12 @@ impl AgentWrites {
         let mut run_here = registration.checks.values().filter(|state| state.check.kind.runs_at_interval());
         run_here.any(|state| state.level() == Level::Critical)
             && SharedId::of(entry).is_some_and(|id| !self.ledger.has_served_senior(&id, entry))
+    }
+
+    /// A holder that has just started must not take the entry from a stand-in that knows it to be healthy.
+    fn has_pending_check(&self, registration: &RegisteredInstance) -> bool {
+        let is_pending = |checks: &CheckStates| checks.values().any(CheckState::is_pending);
+        is_pending(&registration.checks) || self.table.checks_of(None).is_some_and(is_pending)
     }
 
     fn maintenance_ended_us(&self, entry: &Instance) -> u64 {

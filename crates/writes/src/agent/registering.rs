@@ -326,9 +326,9 @@ impl AgentWrites {
         request.added_checks += checks.len().cast_signed() - before.len().cast_signed();
         let all = self.table.owners().len().saturating_add_signed(request.added_checks);
         self.check_limit("checks", all, LOCAL_CHECKS_MAX)?;
-        for saved in self.restoring.waiting_checks(id).to_vec() {
-            if !checks.contains_key(&saved.check.id) && !self.is_check_id_taken(&saved.check.id, id, request) {
-                checks.insert(Arc::clone(&saved.check.id), self.restored_check(saved));
+        for waiting in self.restoring.waiting_checks(id) {
+            if !checks.contains_key(&waiting.check.id) && !self.is_check_id_taken(&waiting.check.id, id, request) {
+                checks.insert(Arc::clone(&waiting.check.id), waiting.with_new_deadlines(self.check_time()));
             }
         }
         request.check_ids.extend(before.into_keys().map(|check| (check, false)));

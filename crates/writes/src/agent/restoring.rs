@@ -8,6 +8,7 @@ use super::{AgentWrites, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::check_state::CheckState;
 use crate::definition::Origin;
+use crate::last_run::Absence;
 use crate::ledger::SavedStatement;
 use crate::registered_instance::RegisteredInstance;
 use crate::saved::{SavedCheck, SavedInstance, SavedLevel};
@@ -15,6 +16,7 @@ use tidings_core::collect::CollectTree as _;
 use tidings_core::ledger::{IdSpace, Rank, WeightOverride};
 use tidings_core::own::{CHANGES_PER_TURN, OperatorChanges, OwnerKind};
 use tidings_core::records::Key;
+use tidings_core::time::Time;
 
 /// The content of the journals at a start.
 #[derive(Default, Debug)]
@@ -29,6 +31,8 @@ pub struct SavedFiles {
     pub withheld: Vec<SavedInstance>,
     /// The number of rows that were damaged.
     pub lost: u64,
+    /// Decides which of the saved levels still hold.
+    pub absence: Absence,
 }
 
 /// What was saved, and is not in use yet.
@@ -37,13 +41,16 @@ pub(super) struct Restoring {
     /// The last one comes first.
     instances: Vec<SavedInstance>,
     /// The clients' checks of instances that the program has not registered again since the start.
-    pub(super) checks: BTreeMap<Key, Vec<SavedCheck>>,
+    pub(super) checks: BTreeMap<Key, Vec<CheckState>>,
     /// The levels of checks that the program has not defined again since the start, by check id.
     pub(super) levels: BTreeMap<Arc<str>, SavedLevel>,
+    absence: Absence,
+    /// When the data directory was read.
+    pub(super) began_at: Time,
 }
 
 impl Restoring {
-    pub(super) fn waiting_checks(&self, id: &Key) -> &[SavedCheck] {
+    pub(super) fn waiting_checks(&self, id: &Key) -> &[CheckState] {
         self.checks.get(id).map_or(&[], Vec::as_slice)
     }
 }
@@ -71,9 +78,17 @@ impl AgentWrites {
         }
     }
 
+    /// Whether the data directory has no level left that this start has rejected, or may yet reject. Only then may the
+    /// agent note its [run](crate::last_run). After a crash, the next start would otherwise trust those levels.
+    pub fn has_replaced_outdated_levels(&self) -> bool {
+        self.restoring.levels.is_empty() && !self.saving.has_outdated_levels()
+    }
+
     /// The member comes first, because its checks and its maintenance count for each instance.
     pub(super) fn begin_restore(&mut self, saved: SavedFiles) {
         self.counts.entries_lost = saved.lost;
+        self.restoring.absence = saved.absence;
+        self.restoring.began_at = self.now();
         self.withholding.unlogged = saved.withheld.first().map(|row| row.id.clone());
         self.withholding.entries = saved.withheld.into_iter().map(|row| (row.id.clone(), row)).collect_tree();
         self.restoring.levels = saved.levels.into_iter().map(|saved| (Arc::clone(&saved.id), saved)).collect_tree();
@@ -82,7 +97,7 @@ impl AgentWrites {
         self.restoring.instances = of_instances;
         for saved in of_member {
             for saved in saved.checks {
-                let check = self.restored_check(saved);
+                let check = self.check_from_disk(&Key::member(), saved);
                 self.checking.note_redefined(&check.check.id);
                 self.table.insert_check(None, check);
             }
@@ -95,10 +110,29 @@ impl AgentWrites {
         CheckState::restored(saved, self.next_serial(), self.check_time())
     }
 
+    /// Gives a check of the program the level that it had before the start, if that still holds.
+    pub(super) fn resume_check(&mut self, state: &mut CheckState) {
+        let Some(saved) = self.restoring.levels.get(&state.check.id) else { return };
+        state.resume(saved, self.check_time());
+        if state.start_after(self.restoring.absence, self.unix_ms()) {
+            self.saving.note_outdated_level(self.now());
+        }
+    }
+
+    fn check_from_disk(&mut self, row: &Key, saved: SavedCheck) -> CheckState {
+        let mut state = self.restored_check(saved);
+        if state.start_after(self.restoring.absence, self.unix_ms()) {
+            self.saving.note_row(Some(row));
+            self.saving.note_outdated_level(self.now());
+        }
+        state
+    }
+
     fn restore_instance(&mut self, saved: SavedInstance) {
         let SavedInstance { id, instance, wildcards, external, warning_weight, checks, has_statements, .. } = saved;
         let mut changes =
             OperatorChanges { weight: saved.set_weight, maintenance: saved.maintenance, ..OperatorChanges::default() };
+        let checks: Vec<_> = checks.into_iter().map(|saved| self.check_from_disk(&id, saved)).collect();
         let Some(instance) = instance else {
             self.own.restore_changes(&id, changes);
             self.restoring.checks.insert(id, checks);
@@ -121,7 +155,7 @@ impl AgentWrites {
             // A row of an earlier release has the rank of its time.
             Rank::of(&stated).write(&mut stated);
         }
-        let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved)));
+        let checks = checks.into_iter().map(|state| (Arc::clone(&state.check.id), state));
         let registration = RegisteredInstance {
             checks: checks.collect_tree(),
             origin: Origin::Client,

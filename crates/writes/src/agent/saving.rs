@@ -53,6 +53,8 @@ pub(super) struct Saving {
     instances: BTreeSet<Key>,
     levels: BTreeSet<Arc<str>>,
     due_at: Option<Time>,
+    /// Whether the disk may have a level that the start has rejected, and no save of it has begun.
+    has_outdated_levels: bool,
     /// The replicas whose publication waits for the next save.
     deferred_replicas: BTreeSet<Key>,
     /// Whether all pages wait for the next save, because a client may have added a statement to them.
@@ -67,6 +69,7 @@ struct RunningSave {
     revision: u64,
     replicas: BTreeMap<Key, Arc<Instance>>,
     pages: Option<Vec<LedgerPage>>,
+    replaces_outdated_levels: bool,
 }
 
 impl Saving {
@@ -96,6 +99,15 @@ impl Saving {
             self.levels.insert(Arc::clone(id));
             self.save_soon(now);
         }
+    }
+
+    pub(super) fn note_outdated_level(&mut self, now: Time) {
+        self.has_outdated_levels = true;
+        self.save_soon(now);
+    }
+
+    pub(super) fn has_outdated_levels(&self) -> bool {
+        self.has_outdated_levels || self.running.as_ref().is_some_and(|running| running.replaces_outdated_levels)
     }
 
     pub(super) fn note_withheld(&mut self, now: Time) {
@@ -168,18 +180,20 @@ impl AgentWrites {
     /// must keep rows that they could not write, because no later batch has them again.
     pub fn begin_save(&mut self) -> SaveBatch {
         let replicas = std::mem::take(&mut self.saving.deferred_replicas).into_iter();
+        let now = self.now();
+        let has_levels = self.saving.due_at.take_if(|at| *at <= now).is_some();
         self.saving.running = Some(RunningSave {
             revision: self.saving.revision,
             replicas: replicas.filter_map(|id| self.published(&id).map(|record| (id, record))).collect(),
             pages: std::mem::take(&mut self.saving.defers_pages).then(|| self.ledger.take_due_pages()),
+            replaces_outdated_levels: has_levels && std::mem::take(&mut self.saving.has_outdated_levels),
         });
-        let now = self.now();
         let ids = std::mem::take(&mut self.saving.instances);
         SaveBatch {
             withheld: self.withholding.take_unsaved(),
             statements: self.ledger.take_unsaved(),
             instances: ids.into_iter().map(|id| (id.clone(), self.saved_row(&id))).collect(),
-            levels: self.saving.due_at.take_if(|at| *at <= now).map(|_| self.take_levels()),
+            levels: has_levels.then(|| self.take_levels()),
         }
     }
 
@@ -211,6 +225,7 @@ impl AgentWrites {
     pub fn retry_save_later(&mut self) {
         self.counts.saves_failed += 1;
         self.counts.unsaved = 1;
+        self.saving.has_outdated_levels = true;
         self.saving.due_at = Some(self.now() + SAVE_RETRY_AFTER);
     }
 
@@ -244,7 +259,7 @@ impl AgentWrites {
         let mut saved = SavedInstance { id: id.clone(), ..SavedInstance::member() };
         saved.checks = match self.table.checks_of(Some(id).filter(|id| !id.is_member())) {
             Some(checks) => checks_of_clients(checks),
-            None => self.restoring.waiting_checks(id).to_vec(),
+            None => self.restoring.waiting_checks(id).iter().map(CheckState::to_saved).collect(),
         };
         let is_of_program = self.own.get(id).is_some_and(|own| own.owner == OwnerKind::Program);
         if id.is_member() {

@@ -5,9 +5,11 @@ use std::time::Duration;
 use super::registering::ReplicaCause;
 use super::{AgentWrites, LOCAL_INSTANCES_MAX};
 use crate::SERVICES_LOG;
+use crate::checks::Level;
 use crate::entry_definition::EntryDefinition;
+use crate::last_run::Absence;
 use crate::rights::WriteRights;
-use tidings_core::ledger::{Rank, Replica, Retention};
+use tidings_core::ledger::{Rank, Replica, ReplicaPresence, Retention};
 use tidings_core::node::{Node, OWN_CHANGES_PER_SECOND};
 use tidings_core::own::OwnInstance;
 use tidings_core::time::Time;
@@ -74,7 +76,15 @@ impl AgentWrites {
     /// Returns the reason of a refusal.
     fn stand_in_for(&mut self, replica: &Replica, node: &Node) -> Result<(), String> {
         let unknown = "its checks are not known: its holder is of an earlier release, or they are too large";
-        let entry = EntryDefinition::of(replica).ok_or(unknown)?.into_entry(&replica.instance.unpack());
+        let mut entry = EntryDefinition::of(replica).ok_or(unknown)?.into_entry(&replica.instance.unpack());
+        // No agent has checked such a replica since this one saved it, however long ago that was.
+        let is_from_disk =
+            matches!(replica.presence, ReplicaPresence::Departed { at, .. } if at <= self.restoring.began_at);
+        for saved in &mut entry.checks {
+            if is_from_disk && !Absence::Reboot.keeps_level_of(&saved.check.kind) {
+                saved.level = Level::Critical;
+            }
+        }
         if self.table.instances().len() >= STANDS_IN_BELOW {
             return Err(format!("this agent has {STANDS_IN_BELOW} instances, and takes on no more"));
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::*;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use crate::definition::{ExistingInstance, ServiceDefinition};
+use crate::last_run::Absence;
 use crate::lease::Lease;
 use crate::ledger::ReplicaAction;
 use crate::rights::WriteRights;
@@ -20,7 +21,11 @@ fn agent() -> AgentWrites {
 }
 
 fn restarted(instances: Vec<SavedInstance>) -> AgentWrites {
-    let mut writes = AgentWrites::dummy("a", Some(SavedFiles { instances, ..SavedFiles::default() }));
+    started_after(Absence::PlannedRestart, instances)
+}
+
+fn started_after(absence: Absence, instances: Vec<SavedInstance>) -> AgentWrites {
+    let mut writes = AgentWrites::dummy("a", Some(SavedFiles { instances, absence, ..SavedFiles::default() }));
     while writes.restore_next().is_none() {}
     turn(&mut writes);
     writes.take_answers();
@@ -134,7 +139,12 @@ fn redefined_checks_keep_their_level_and_others_are_removed_as_requested() {
 
 #[test]
 fn a_refused_request_changes_nothing_and_the_next_one_gets_what_was_saved() {
-    let further = SavedCheck { check: Check::tcp("h:1").with_id("further"), level: Level::Passing, since_ms: 7 };
+    let further = SavedCheck {
+        check: Check::tcp("h:1").with_id("further"),
+        level: Level::Passing,
+        since_ms: 7,
+        is_pending: false,
+    };
     let set_weight = Some(WeightOverride { weight: 0, instead_of: 1 });
     let kept = SavedInstance { id: w(), checks: vec![further], set_weight, ..SavedInstance::member() };
     let mut writes = restarted(vec![kept.clone()]);
@@ -352,4 +362,36 @@ fn a_result_of_a_run_for_an_earlier_definition_is_ignored() {
         writes.apply_result("service:w", Some(run), CheckOutcome::passing(""));
         assert_eq!(level(&writes, "service:w"), expected);
     }
+}
+
+fn rebooted_with(check: Check) -> AgentWrites {
+    let checks = vec![SavedCheck { check: check.with_id("c"), level: Level::Passing, since_ms: 1, is_pending: false }];
+    let row = SavedInstance { id: w(), instance: Some(definition("w", 0).instance), checks, ..SavedInstance::member() };
+    started_after(Absence::Reboot, vec![row])
+}
+
+#[test]
+fn the_time_until_a_deregistration_begins_with_a_failure_and_not_with_a_reboot() {
+    let mut check = Check::tcp("h:1");
+    check.successes_before_passing = 3;
+    check.deregister_critical_after = Some(Duration::from_millis(100));
+    let mut writes = rebooted_with(check);
+    writes.apply_result("c", None, CheckOutcome::passing(""));
+    turn_at(&mut writes, 500);
+    assert_eq!(level(&writes, "c"), Level::Critical);
+    writes.apply_result("c", None, CheckOutcome::critical(""));
+    turn_at(&mut writes, 700);
+    assert!(writes.registered(&w()).is_none());
+}
+
+#[test]
+fn a_run_is_noted_only_once_the_rejected_levels_are_replaced_on_disk() {
+    let mut writes = rebooted_with(Check::tcp("h:1"));
+    assert!(!writes.has_replaced_outdated_levels());
+    turn_at(&mut writes, 300);
+    assert!(writes.is_save_due());
+    assert_eq!(writes.begin_save().instances[0].1.as_ref().unwrap().checks[0].level, Level::Critical);
+    assert!(!writes.has_replaced_outdated_levels());
+    writes.end_save();
+    assert!(writes.has_replaced_outdated_levels());
 }

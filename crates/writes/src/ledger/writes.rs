@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::AgentLedger;
-use tidings_core::ledger::metadata::GUARDED;
+use tidings_core::ledger::metadata::{GUARDED, LEASE_PENDING};
 use tidings_core::ledger::{
     CHANGES_MAX, Claim, LearnedFrom, MemberPhase, Rank, RankedStatement, Replica, Retention, SharedId,
     StatedMaintenance, StatementClass, WeightOverride,
@@ -245,8 +245,7 @@ impl AgentLedger {
             .changes()
             .any(|change| matches!(change.claim, Claim::Weight(Some(set)) if set.instead_of != instance.weight));
         let overridden = self.ledger.changes_in(&history, instance).status;
-        let was_evicted =
-            history.winner().is_some_and(|replica| replica.has_lost_its_lease && replica.session().is_none());
+        let was_evicted = history.winner().is_some_and(is_evicted);
         let status = overridden.filter(|_| !was_evicted).or(OperatorChanges::of(instance).status);
         let claims = [
             has_other_weight.then_some(Claim::Weight(None)),
@@ -268,4 +267,11 @@ impl AgentLedger {
     fn last_held_since_ms(&self, id: &SharedId) -> u64 {
         self.ledger.replicas.of(id).iter().map(|replica| replica.held_since_ms).max().unwrap_or(0)
     }
+}
+
+/// Whether a client without a session has let its lease run out. The absence of its agent does not count.
+fn is_evicted(replica: &Replica) -> bool {
+    let is_pending =
+        || replica.instance.unpack().meta.get(Instance::LEASE_EXPIRED).is_some_and(|value| **value == *LEASE_PENDING);
+    replica.has_lost_its_lease && replica.session().is_none() && !is_pending()
 }

@@ -18,6 +18,10 @@ pub const OPERATOR_CHANGES: &str = "tidings-operator";
 /// The key that marks an operator's weight in an instance that is not shared.
 pub const WEIGHT_SET: &str = "tidings-weight-set";
 
+/// The value of [`Instance::LEASE_EXPIRED`] if the agent was absent, and the client may yet renew the lease. It is no
+/// status, so no member calls the instance as a last resort.
+pub const LEASE_PENDING: &str = "pending";
+
 /// The key that marks a replica whose holder requires a token for changes.
 pub const GUARDED: &str = "tidings-guarded";
 
