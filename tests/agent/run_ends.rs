@@ -39,7 +39,7 @@ fn the_command_ends_with_its_member() {
 }
 
 #[test]
-fn history_and_the_exit_code_tell_a_drain_that_timed_out() {
+fn history_and_the_exit_code_tell_a_drain_that_was_cut_short_or_timed_out() {
     let a = Process::start(&mut node("a", &["--http", ANY_PORT]));
     let ready = a.until("ready", |_| true);
     let [seed, http] = ["addr", "http"].map(|field| ready[field].as_str().expect("an address"));
@@ -58,6 +58,13 @@ fn history_and_the_exit_code_tell_a_drain_that_timed_out() {
     a.until("service_up", |line| line["member"] == "quick");
     quick.signal("TERM");
     assert_eq!((quick.end().code(), last_drain("quick")), (Some(0), json!("instance_drained")));
+
+    let mut early = run(&["--name", "early", "--join", seed, "--drain-delay", "1h"], "true");
+    a.until("service_up", |line| line["member"] == "early");
+    early.signal("TERM");
+    eventually("it drains", || get(http, "/v2/instances?member=early").contains("draining"));
+    drop(early.child.stdin.take());
+    assert_eq!(last_drain("early"), "instance_not_drained");
 
     let mut slow = run(&["--name", "slow", "--join", seed, "--drain-timeout", "1s"], "trap '' TERM");
     a.until("service_up", |line| line["member"] == "slow");

@@ -10,7 +10,7 @@ use super::explain::why_not_serving;
 use super::types::PastEvent;
 use tidings::registry::DRAIN_TIMED_OUT_TAG;
 use tidings_agent_base::catalog::outages::{ScopedServiceName, ServiceOutages, is_draining};
-use tidings_agent_base::services::{PROGRAM_ENDED_TAG, PROGRAM_KILLED_TAG};
+use tidings_agent_base::services::{NOT_DRAINED_TAG, PROGRAM_ENDED_TAG, PROGRAM_KILLED_TAG};
 use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};
@@ -94,6 +94,8 @@ struct FollowedMember {
     /// Why the instances of the member are not healthy. A suspicion of this agent alone does not count.
     why_out: Option<String>,
     has_drain_timed_out: bool,
+    /// Whether the program of `tidings run` has stopped before the drain was over.
+    has_stopped_early: bool,
     /// How the program of `tidings run` has ended, if that was outside a drain.
     program_end: Option<String>,
     /// The processes of that program that had to be killed.
@@ -182,6 +184,7 @@ impl PastEventWriter {
         let followed = self.members.entry(id).or_default();
         followed.is_gone = false;
         followed.has_drain_timed_out = member.tags.get(DRAIN_TIMED_OUT_TAG).is_some();
+        followed.has_stopped_early = member.tags.get(NOT_DRAINED_TAG).is_some();
         let program_end = member.tags.get(PROGRAM_ENDED_TAG);
         followed.program_end = program_end.map(|how| format!("its program has ended with {how}"));
         followed.killed = member.tags.get(PROGRAM_KILLED_TAG).map(ToString::to_string);
@@ -307,6 +310,9 @@ impl PastEventWriter {
         let is_by_owner = matches!(reason, GoneReason::Withdrawn | GoneReason::OwnerLeft);
         let is_drained = is_by_owner && is_draining(&instance) && program_end.is_none();
         let (event, what) = match &why_out {
+            _ if is_by_owner && self.members[&owner].has_stopped_early => {
+                ("instance_not_drained", "was withdrawn without a drain: its program was stopped beside tidings run")
+            }
             _ if is_drained && self.members[&owner].has_drain_timed_out => {
                 ("instance_drain_timed_out", "was withdrawn after a drain that timed out: calls may have been cut off")
             }

@@ -9,7 +9,7 @@ use tidings_client::exit::{CliFailure, Exit};
 pub(crate) const FILE_ENV: &str = "TIDINGS_CONFIG";
 
 /// Configuration file in the current directory. It is read if no other file is named.
-const LOCAL_FILE: &str = "tidings.toml";
+pub(super) const LOCAL_FILE: &str = "tidings.toml";
 
 /// Returns the first default location where a configuration file exists.
 pub(crate) fn find() -> Result<Option<PathBuf>, CliFailure> {

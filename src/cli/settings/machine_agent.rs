@@ -1,7 +1,8 @@
 //! Lets `tidings run` join the agent of its machine, with the settings in the agent's configuration file.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Arg;
 use tidings::host::machine::DEFAULT_GOSSIP;
@@ -12,7 +13,7 @@ use super::data_dir_user::is_of_agent;
 use super::merge::MergedArguments;
 use super::node_args::{is_in_use, parse_bind};
 use crate::settings::config_file::ConfigFile;
-use crate::settings::config_location::{default_places, find};
+use crate::settings::config_location::{LOCAL_FILE, default_places, find};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::print_to_stderr;
 
@@ -47,7 +48,10 @@ const HTTP_SECURITY: [&str; 5] = ["http_tokens", "allow_readable_token_file", "h
 /// An address of every Linux machine. Only a socket that is bound to all addresses occupies its ports.
 const SECOND_LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
 
-/// The file that applies to `tidings run`, which may differ from the `named` one if an agent runs on this machine.
+/// Loopback answers at once, unless a firewall drops the packets.
+const CONNECTS_WITHIN: Duration = Duration::from_millis(200);
+
+/// The file that applies to `tidings run`, which may differ from the `named` one if this machine has an agent.
 pub(crate) fn file_of_run(
     run: &MergedArguments,
     named: Option<ConfigFile>,
@@ -56,18 +60,57 @@ pub(crate) fn file_of_run(
     named.map(|file| named_file(run, file)).or_else(|| unnamed_file(run, settings)).transpose()
 }
 
-/// The shared settings of the file at a default location, if its agent runs and serves other machines, and the user has
-/// chosen no cluster. `tidings dev` listens only on loopback, so it is never taken for that agent.
+/// What `run` takes from the file at a default location, if its agent serves other machines.
 fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<Result<ConfigFile, CliFailure>> {
-    if run.is_given("cluster") || run.is_given("join") {
-        return None;
-    }
     // The user has not asked for this file, so a file that cannot be used is no error.
     let path: PathBuf = find().ok()??;
-    let file = ConfigFile::read(&path, settings).ok()?;
+    let has_own_cluster = run.is_given("cluster") || run.is_given("join");
+    // The current directory may be a project, with the file for its servers.
+    let is_of_machine = path != Path::new(LOCAL_FILE);
+    let file = match ConfigFile::read(&path, settings) {
+        Ok(file) => file,
+        Err(_) if !is_of_machine => return None,
+        Err(errors) => {
+            if !has_own_cluster {
+                print_to_stderr(&format!("warning: the agent's settings are not used: {}\n", errors[0]));
+            }
+            return at_free_port(run, path).map(Ok);
+        }
+    };
     let bind = bind_of(&file).filter(|bind| !bind.ip().is_loopback())?;
+    // This comes before the test for the agent, which may start in between.
+    let may_be_dev = has_member_at_default_port();
     let ip = if bind.ip().is_unspecified() { SECOND_LOOPBACK } else { bind.ip() };
-    is_in_use(UdpSocket::bind((ip, bind.port()))).then(|| beside(run, file, bind))
+    let agent_runs = is_in_use(UdpSocket::bind((ip, bind.port())));
+    if !agent_runs && (may_be_dev || !(is_of_machine || has_data_dir_of_agent(&file))) {
+        return None;
+    }
+    if !has_own_cluster {
+        if !agent_runs {
+            print_to_stderr(&format!("tidings: the agent of {path:?} does not run; waiting for it or its seeds\n"));
+        }
+        return Some(beside(run, file, bind));
+    }
+    if bind.port() != DEFAULT_GOSSIP.port() || !bind.ip().is_unspecified() {
+        return None;
+    }
+    let mut settings = at_free_port(run, path)?;
+    if run.first("cluster").and_then(|name| name.to_str()) == value_of(&file, "cluster") {
+        settings.values.insert("join".to_owned(), (vec![DEFAULT_GOSSIP.to_string()], 1));
+    }
+    Some(Ok(settings))
+}
+
+/// Settings that leave the default port to the agent of the file at `path`. `None` if `run` would not take it anyway.
+fn at_free_port(run: &MergedArguments, path: PathBuf) -> Option<ConfigFile> {
+    let bind = vec![SocketAddr::new(DEFAULT_GOSSIP.ip(), 0).to_string()];
+    let would_take_it = !run.is_given("bind") && !has_member_at_default_port();
+    would_take_it.then(|| ConfigFile { path, values: [("bind".to_owned(), (bind, 1))].into() })
+}
+
+/// Members listen on TCP too. Binding the port as a test would make two programs that start together see each other.
+fn has_member_at_default_port() -> bool {
+    TcpStream::connect_timeout(&DEFAULT_GOSSIP, CONNECTS_WITHIN).is_ok()
 }
 
 /// The file that the user has named. If it is an agent's, and `run` has a service of its own, only the shared
@@ -99,7 +142,11 @@ fn named_file(run: &MergedArguments, file: ConfigFile) -> Result<ConfigFile, Cli
 /// Whether the file belongs to an agent, which need not run at the moment.
 fn is_file_of_agent(file: &ConfigFile) -> bool {
     let is_at = |place: PathBuf| place.canonicalize().is_ok_and(|place| file.path.canonicalize().ok() == Some(place));
-    default_places().any(is_at) || value_of(file, "data_dir").is_some_and(|dir| is_of_agent(Path::new(dir)))
+    default_places().any(is_at) || has_data_dir_of_agent(file)
+}
+
+fn has_data_dir_of_agent(file: &ConfigFile) -> bool {
+    value_of(file, "data_dir").is_some_and(|dir| is_of_agent(Path::new(dir)))
 }
 
 fn has_identity_of_agent(run: &MergedArguments, file: &ConfigFile) -> bool {

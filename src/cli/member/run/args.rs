@@ -24,9 +24,9 @@ Examples:
       --service name=shop,addr=127.0.0.1:8080 \\
       --check 'http://127.0.0.1:8080/health interval=2s' -- ./shop --port 8080
 
-If an agent of this machine serves other machines, the member takes the cluster, the key and the seeds from its \
-configuration file, unless --cluster or --join is given. It never takes the identity of the agent. Without such an \
-agent, --join and --bind, it joins the member at 127.0.0.1:7900 if there is one.
+If the agent of this machine is set up for several machines, the member takes the cluster, the key and the seeds from \
+its configuration file, unless --cluster or --join is given. That agent need not run yet, and keeps its port and its \
+identity. Without such an agent, --join and --bind, it joins the member at 127.0.0.1:7900 if there is one.
 
 The command starts after the member has joined the cluster. Lines on standard error say when an instance becomes \
 unhealthy, and why. The variables TIDINGS_INSTANCE_ID, TIDINGS_INSTANCE_URL and TIDINGS_INSTANCE_TOKEN let the \

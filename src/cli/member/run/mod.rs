@@ -111,9 +111,16 @@ pub(crate) async fn run(
         serving.spawn(port.serve(agent.services.clone(), ids));
     }
     tell(log_format, &joined(&args.node, &agent.registry));
-    let interrupted = BTreeSet::new();
-    let supervisor =
-        Supervisor { args: &args, agent: &agent, notify: &notify, log_format, program, signals, interrupted };
+    let supervisor = Supervisor {
+        args: &args,
+        agent: &agent,
+        notify: &notify,
+        log_format,
+        program,
+        signals,
+        interrupted: BTreeSet::new(),
+        has_listened: false,
+    };
     let end = supervisor.run().await?;
     if ![0, INTERRUPTED].contains(&exit_code(end.status)) && !agent.registry.gate().is_closed() {
         tell(log_format, &format!("the command has ended with {}", end.status));

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use tidings::MemberTags;
-use tidings_agent_base::services::{Origin, PROGRAM_KILLED_TAG};
+use tidings_agent_base::services::{NOT_DRAINED_TAG, Origin, PROGRAM_KILLED_TAG};
 use tidings_core::records::InstanceStatus;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -24,7 +24,6 @@ use crate::CLI_LOG;
 use crate::LogFormat;
 use crate::member::agent::{Agent, LEAVE_WAIT_MAX};
 use crate::member::notify::Notify;
-use crate::settings::node_args::NodeArgs;
 use tidings_client::exit::{CliFailure, Exit};
 
 /// The time that gossip gets to spread how the program has ended. Members ignore it after the leave message.
@@ -39,6 +38,9 @@ const JOB_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The code after Ctrl-C, which ends a command in the terminal on purpose.
 pub(super) const INTERRUPTED: u8 = 130;
 
+/// By default, systemd signals all processes of a unit at once.
+const SIGNAL_ONLY_RUN: &str = "signal only tidings run: under systemd, use tidings-run@.service or set KillMode=mixed";
+
 pub(super) struct Supervisor<'a> {
     pub(super) args: &'a RunCommandArgs,
     pub(super) agent: &'a Agent,
@@ -48,6 +50,8 @@ pub(super) struct Supervisor<'a> {
     pub(super) signals: ProgramSignals,
     /// The processes that have got their stop signal from the terminal.
     pub(super) interrupted: BTreeSet<ProcessId>,
+    /// Whether the program was seen to listen at a port of its services. One behind a proxy never is.
+    pub(super) has_listened: bool,
 }
 
 /// How the program has ended.
@@ -98,6 +102,7 @@ impl Supervisor<'_> {
     /// Passes signals on and reports the program's health until the end begins.
     async fn wait_for_cause(&mut self) -> Result<EndCause, CliFailure> {
         let mut reports = pin!(report_health(&self.agent.services, self.log_format));
+        let mut changes = self.agent.services.changes();
         loop {
             tokio::select! {
                 biased;
@@ -108,6 +113,7 @@ impl Supervisor<'_> {
                 status = self.program.child.wait() => return waited(status).map(EndCause::ChildEnded),
                 // The gate also closes when the member stops.
                 () = self.agent.registry.gate().closed() => return Ok(EndCause::MemberEnds),
+                Ok(()) = changes.changed(), if !self.has_listened => self.has_listened = self.is_listening(),
                 never = &mut reports => match never {},
             }
         }
@@ -172,6 +178,9 @@ impl Supervisor<'_> {
             // The member leaves in any case.
             let _ = self.agent.registry.drain(JOB_DRAIN_TIMEOUT).await;
         } else if exit_code(status) != INTERRUPTED {
+            if exit_code(status) == super::TERMINATED && !self.args.node.service.is_empty() {
+                self.tell(&format!("warning: the command was stopped without a drain; {SIGNAL_ONLY_RUN}"));
+            }
             announce_end(self.agent, status).await;
         }
         if is_by_signal(status) {
@@ -194,6 +203,7 @@ impl Supervisor<'_> {
         let (mut is_time, mut kills_all) = (pin!(plan.is_time), pin!(plan.kills_all));
         let (mut signal, mut status, mut stop) = (plan.signal, None, None::<TreeStop>);
         let (mut has_begun, mut is_killing_all) = (false, false);
+        let mut must_serve = plan.timed_out.is_some() && !self.args.node.service.is_empty();
         loop {
             tokio::select! {
                 biased;
@@ -213,6 +223,11 @@ impl Supervisor<'_> {
                 },
                 () = sleep(LOOK_EVERY) => {}
             }
+            let is_last_look = stop.is_none() && (has_begun || status.is_some());
+            if must_serve && is_last_look && self.has_stopped_serving(status) {
+                must_serve = false;
+                self.announce_early_stop().await;
+            }
             let (tree, now) = (self.processes(), Instant::now());
             if let Some(status) = status
                 && stop.as_ref().map_or(tree.is_empty(), |stop| stop.is_over(&tree, now))
@@ -223,11 +238,10 @@ impl Supervisor<'_> {
                 return Ok(status);
             }
             if has_begun {
-                let NodeArgs { service: services, drain_timeout, .. } = &self.args.node;
-                let ports: Vec<u16> = services.iter().map(|service| service.instance.address.port).collect();
+                let drain_timeout = self.args.node.drain_timeout;
                 let stop =
-                    stop.get_or_insert_with(|| TreeStop::new(self.program.tree.command, signal, now, *drain_timeout));
-                stop.observe(&tree, now, || tree::listening_at(&tree, &ports));
+                    stop.get_or_insert_with(|| TreeStop::new(self.program.tree.command, signal, now, drain_timeout));
+                stop.observe(&tree, now, || tree::listening_at(&tree, &self.ports()));
                 let step = stop.step(now, is_killing_all);
                 for process in step.to_tell.iter().filter(|one| !self.interrupted.contains(&one.id)) {
                     let is_in_vain = signal == Signal::INT && self.is_background_job(process);
@@ -240,6 +254,34 @@ impl Supervisor<'_> {
                 tree::send(process.id.number, Signal::CONT);
             }
         }
+    }
+
+    /// A server that stops gracefully closes its port long before it ends. A job may end at any time.
+    fn has_stopped_serving(&self, status: Option<ExitStatus>) -> bool {
+        match status {
+            _ if self.args.job => status.is_some_and(|status| !status.success()),
+            _ if self.has_listened => !self.is_listening(),
+            status => status.is_some() && self.processes().is_empty(),
+        }
+    }
+
+    /// Tells the user and the cluster that the program has not waited for its signal.
+    async fn announce_early_stop(&self) {
+        // Ctrl-C reaches the program on purpose.
+        if self.interrupted.is_empty() {
+            self.tell(&format!(
+                "warning: the command has stopped during the drain, and may have lost calls; {SIGNAL_ONLY_RUN}"
+            ));
+        }
+        self.announce(NOT_DRAINED_TAG, "true").await;
+    }
+
+    fn is_listening(&self) -> bool {
+        !tree::listening_at(&self.program.tree.processes(), &self.ports()).is_empty()
+    }
+
+    fn ports(&self) -> Vec<u16> {
+        self.args.node.service.iter().map(|service| service.instance.address.port).collect()
     }
 
     /// The processes that may get a signal.
@@ -277,7 +319,11 @@ impl Supervisor<'_> {
         processes.iter().for_each(|process| tree::send(process.id.number, Signal::KILL));
         let names = tree::in_words(processes);
         self.tell(&format!("{names} did not end after {}, and had to be killed", name_of(signal)));
-        if let Ok(tag) = MemberTags::new([(PROGRAM_KILLED_TAG, names.as_str())])
+        self.announce(PROGRAM_KILLED_TAG, &names).await;
+    }
+
+    async fn announce(&self, tag: &str, value: &str) {
+        if let Ok(tag) = MemberTags::new([(tag, value)])
             && self.agent.registry.change_tags(tag, Vec::<String>::new()).await.is_ok()
         {
             sleep(TAG_SPREADS_WITHIN).await;
