@@ -47,6 +47,13 @@ groups:
         annotations:
           summary: "{{ $value }} members do not answer"
           description: "tidings explain MEMBER shows why a member was found unreachable."
+      - alert: TidingsMembersDown
+        expr: max by (job) (tidings_members{state="down"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} members are down"
+          description: "They have crashed or are cut off; tidings members names them. They are listed for ten minutes, and then this alert ends."
       - alert: TidingsSuspectedWrongly
         expr: rate(tidings_suspected_total[15m]) * 60 > 1
         for: 15m

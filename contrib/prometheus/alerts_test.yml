@@ -3,6 +3,19 @@ evaluation_interval: 15s
 tests:
   - interval: 15s
     input_series:
+      - {series: 'tidings_members{job="tidings", instance="a", state="left"}', values: "3x40"}
+      - {series: 'tidings_members{job="tidings", instance="a", state="down"}', values: "0x11 1x28"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: TidingsMembersDown, exp_alerts: []}
+      - eval_time: 6m
+        alertname: TidingsMembersDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings}
+            exp_annotations:
+              summary: "1 members are down"
+              description: "They have crashed or are cut off; tidings members names them. They are listed for ten minutes, and then this alert ends."
+  - interval: 15s
+    input_series:
       - {series: 'up{job="tidings", instance="a"}', values: "1x40"}
       - {series: 'up{job="tidings", instance="b"}', values: "1x9 0x30"}
       - {series: 'tidings_isolated{job="tidings", instance="a"}', values: "0x9 1x30"}

@@ -139,6 +139,16 @@ def test_lost_service(cluster: Cluster) -> None:
     assert cluster.is_quiet("ServiceWithoutInstances", labels='service_name="old"')
 
 
+def test_a_killed_member_is_down_and_a_stopped_one_is_not(cluster: Cluster) -> None:
+    cluster.agent(1, "--tuning", "evict_after=2s")
+    cluster.grow(4, "--tuning", "evict_after=2s")
+    cluster.members[4].terminate()
+    wait_for("max_over_time(tidings_cluster_size[5s]) == 3")
+    assert cluster.is_quiet("TidingsMembersDown")
+    cluster.members[3].kill()
+    cluster.fires("TidingsMembersDown")
+
+
 NEW_CERTIFICATE = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
 
