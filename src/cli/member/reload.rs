@@ -26,7 +26,7 @@ use tidings_client::output::reloaded::Reloaded;
 use tidings_client::spec::tags;
 
 /// Settings that take effect in a running node, by their names in the file. All others need a restart.
-pub(crate) const CHANGEABLE: &[&str] = &["service", "tags", "drain_timeout", "log_level"];
+pub(crate) const CHANGEABLE: &[&str] = &["service", "service_dir", "tags", "drain_timeout", "log_level"];
 
 /// Settings that name files whose content is read again. A reload reports a changed content under these names.
 const TOKENS: &str = "http_tokens";

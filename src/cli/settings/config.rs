@@ -10,6 +10,7 @@ use std::path::PathBuf;
 
 use crate::compat;
 use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use tidings::net::advertise::AdvertiseError;
 use tidings::store::saved_cluster;
 use tidings_agent_base::http::config::ConfigEntry;
 use tidings_core::settings::estimate::Estimate;
@@ -103,7 +104,7 @@ pub(crate) struct MemberSettings {
     pub(crate) shown: Vec<ConfigEntry>,
     /// The whole values, to find out what a reload changes.
     pub(crate) values: Values,
-    /// How many of the services come from the file. They are the last ones.
+    /// How many of the services come from files. They are the last ones.
     #[cfg_attr(not(unix), allow(dead_code, reason = "only tidings run needs it"))]
     pub(crate) services_of_file: usize,
 }
@@ -113,7 +114,7 @@ pub(crate) struct MemberSettings {
 /// # Errors
 /// The file or a value is invalid, or a value is missing.
 pub(crate) fn load(flags: &ArgMatches) -> Result<(Cli, MemberSettings), CliFailure> {
-    typed(&merge(flags)?.0, Cli::command())
+    typed(&mut merge(flags)?.0, Cli::command())
 }
 
 /// Like [`load`], for a node that is running.
@@ -177,8 +178,9 @@ fn failure(errors: &[FileError]) -> CliFailure {
     CliFailure::new(Exit::Usage, lines.join("\nerror: "))
 }
 
-fn typed(merged: &MergedArguments, command: Command) -> Result<(Cli, MemberSettings), CliFailure> {
+fn typed(merged: &mut MergedArguments, command: Command) -> Result<(Cli, MemberSettings), CliFailure> {
     let settings = settings(&command);
+    super::service_dir::add_services(merged, &settings)?;
     let matches = merged.parse(command)?;
     let cli = Cli::from_arg_matches(&matches).map_err(|error| CliFailure::new(Exit::Usage, error.to_string()))?;
     let mut member = MemberSettings::default();
@@ -193,8 +195,8 @@ fn typed(merged: &MergedArguments, command: Command) -> Result<(Cli, MemberSetti
         member.shown.push(shown);
         member.values.insert(key, values);
     }
-    let of_file = merged.sources("service").iter().find(|source| source.is_from_file);
-    member.services_of_file = of_file.map_or(0, |source| source.values.len());
+    let of_file = merged.sources("service").iter().filter(|source| source.is_from_file);
+    member.services_of_file = of_file.map(|source| source.values.len()).sum();
     Ok((cli, member))
 }
 
@@ -209,18 +211,24 @@ fn origin(merged: &MergedArguments, id: &str) -> String {
 }
 
 fn check(file: &FileArg) -> Result<String, CliFailure> {
-    let (merged, file) = merge_for_node(file, &[])?;
+    let (mut merged, file) = merge_for_node(file, &[])?;
     // Machines often share one file, and get their names from flags.
     let command = Cli::command().mut_subcommand("node", |node| node.mut_args(with_default_name));
-    let (cli, member) = typed(&merged, command)?;
+    let (cli, member) = typed(&mut merged, command)?;
     let CliCommand::Node(node) = cli.command else { unreachable!("the merged command is node") };
     validate(&node, &member.shown)?;
     let Some(file) = file else { return Ok("there is no configuration file; none is required\n".to_owned()) };
     let missing = ["name", "cluster"].into_iter().filter(|id| !merged.is_given(id));
-    let notes: String = missing.map(|id| format!("the file has no {id}, so the start needs --{id}\n")).collect();
+    let mut notes: String = missing.map(|id| format!("the file has no {id}, so the start needs --{id}\n")).collect();
     if let Some(dir) = node.data_dir.as_ref().filter(|_| merged.is_given("cluster")) {
         saved_cluster::check(dir, node.cluster.as_str())
             .map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
+    }
+    if let Err(error @ AdvertiseError::Ambiguous { .. }) = node.advertise.resolve(node.bind, None)
+        && node.join.is_empty()
+    {
+        writeln!(notes, "a start fails unless its data directory has the last address, because {error}")
+            .expect("writing to a string does not fail");
     }
     let has_slips = super::validate::likely_slips(&member.shown).next().is_some();
     let verdict = if has_slips { "valid, but see the warnings" } else { "nothing wrong" };

@@ -93,6 +93,15 @@ impl MergedArguments {
         }
     }
 
+    /// Adds services, as the weakest source.
+    pub(super) fn add_services_of_files(&mut self, origin: String, values: Vec<OsString>) {
+        let mut arguments = self.commands.iter_mut().flat_map(|command| &mut command.arguments);
+        if let Some(services) = arguments.find(|argument| argument.definition.get_id() == "service") {
+            services.sources.push(GivenValues { origin, values, is_from_file: true });
+        }
+        self.remove_overridden();
+    }
+
     /// Removes each entry of a table, and each service, that a stronger source has too.
     pub(crate) fn remove_overridden(&mut self) {
         let member = self.first("name").unwrap_or_default().to_string_lossy().into_owned();

@@ -17,6 +17,7 @@ pub(super) mod merge;
 pub(super) mod misspelt;
 pub(super) mod node_args;
 mod other_registries;
+mod service_dir;
 pub(super) mod setting;
 pub(super) mod sources;
 pub(super) mod spelling;

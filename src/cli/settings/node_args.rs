@@ -89,8 +89,9 @@ pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
 /// SIGTERM or SIGINT drains the member, leaves the cluster and exits with code 0. A second signal ends the process at
 /// once. SIGUSR2 stops it for a restart: with --data-dir, its services keep their calls meanwhile.
 ///
-/// SIGHUP reads the configuration again: service, tags, drain_timeout, log_level and the files of http_tokens,
-/// http_cert and http_key take effect at once. If another setting changed, the node reports that it needs a restart.
+/// SIGHUP reads the configuration again: service, service_dir, tags, drain_timeout, log_level and the files of
+/// http_tokens, http_cert and http_key take effect at once. If another setting changed, the node reports that it
+/// needs a restart.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES, next_help_heading = "Cluster")]
 pub(crate) struct NodeArgs {
@@ -111,12 +112,13 @@ pub(crate) struct NodeArgs {
 
     /// The address at which other members reach this one: auto, ADDR, ADDR:PORT, iface:NAME, cidr:NET or env:VAR
     ///
-    /// auto is the address of --bind. If --bind is 0.0.0.0 or ::, auto is the only private address of this machine.
-    /// If this machine has no private address, auto is its only public address.
+    /// auto is the address of --bind. If --bind is 0.0.0.0 or ::, auto is an address of this machine. Of several, it
+    /// is the one that the member or the machine's agent last advertised, or else the one that leads to the seeds, or
+    /// else the only private one.
     /// The port of ADDR can differ from that of --bind, for a port mapping.
     /// With auto, iface and cidr, the node checks every three seconds whether the address has changed.
     #[arg(long, env = "TIDINGS_ADVERTISE", value_name = "ADDR", default_value = "auto")]
-    advertise: Advertise,
+    pub(super) advertise: Advertise,
 
     /// Where to find members: HOST:PORT, dns:NAME:PORT, srv:NAME, file:PATH or exec:CMD; repeatable or comma-separated
     ///
@@ -142,6 +144,10 @@ pub(crate) struct NodeArgs {
     #[arg(help_heading = "Services")]
     #[arg(long_help = format!("{}\n\n{}\n\nRepeatable. In the environment variable, write one SPEC per line.", spec::HELP, check::HELP))]
     pub(crate) service: Vec<ServiceDefinition>,
+
+    /// A directory whose files NAME.toml have further tables `[[service]]`; SIGHUP reads it again
+    #[arg(long, env = "TIDINGS_SERVICE_DIR", value_name = "DIR", help_heading = "Services")]
+    service_dir: Option<PathBuf>,
 
     /// The directory for the state that survives a restart: the member's id, known members and registered instances
     #[arg(long, env = "TIDINGS_DATA_DIR", value_name = "DIR")]

@@ -108,9 +108,13 @@ impl InstanceRequest<'_> {
             return failure;
         }
         let list = if failure.to_string().ends_with(TOO_OLD) { "registrations" } else { "get SERVICE" };
+        let is_host = self.target.parse::<IpAddr>().is_ok();
         let next = match similar_id(api, self.target).await {
             Some(meant) => format!("did you mean {meant}?"),
-            None if self.target.parse::<IpAddr>().is_ok() => "an address must be HOST:PORT".to_owned(),
+            None if is_host && self.route == MAINTENANCE_ROUTE => {
+                "an address must be HOST:PORT; for a whole machine, ask its agent with --machine".to_owned()
+            }
+            None if is_host => "an address must be HOST:PORT".to_owned(),
             None => format!("tidings {list} lists the ids"),
         };
         CliFailure::new(Exit::NotFound, format!("{failure}; {next}"))
@@ -141,7 +145,7 @@ impl InstanceRequest<'_> {
     }
 
     /// Tries every instance, even if one fails, and shows what was done.
-    async fn change_all(
+    pub(super) async fn change_all(
         &self,
         api: &AgentClient,
         screen: &Screen<'_>,

@@ -12,6 +12,7 @@ mod fixture;
 mod http;
 mod instance_request;
 mod keys;
+mod machine;
 mod maintenance_end;
 mod messaging;
 mod outages;

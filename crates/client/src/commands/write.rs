@@ -15,7 +15,7 @@ use super::instance_request::{DRAIN_ROUTE, InstanceRequest, MAINTENANCE_ROUTE, s
 use super::read::member_result;
 use super::registration_body::registration;
 use super::show::joined;
-use super::{Common, maintenance_end};
+use super::{Common, machine, maintenance_end};
 use crate::exit::{CliFailure, Exit};
 use crate::output::Output;
 use crate::output::table;
@@ -133,6 +133,10 @@ pub struct MaintArgs {
     /// The id of an instance, or HOST:PORT for all instances at that address; without it, all instances of this agent
     #[arg(value_parser = super::target::name)]
     instance: Option<String>,
+
+    /// All instances on the agent's machine, also those of tidings run and of programs that embed tidings
+    #[arg(long, conflicts_with_all = ["instance", "member"])]
+    machine: bool,
 
     /// The reason; every client of the cluster can read it
     #[arg(long, value_name = "TEXT")]
@@ -276,8 +280,11 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         return Err(CliFailure::new(Exit::Usage, "maint off takes neither --reason nor --for"));
     }
     let (api, screen) = args.common.open(output)?;
-    let wish =
-        json!(MaintenanceRequestJson { reason: args.reason.unwrap_or_default(), for_ms: args.r#for.map(millis) });
+    let wish = MaintenanceRequestJson { reason: args.reason.unwrap_or_default(), for_ms: args.r#for.map(millis) };
+    if args.machine {
+        return machine::set_maintenance(&api, &screen, (args.switch == MaintenanceSwitch::On).then_some(wish)).await;
+    }
+    let wish = json!(wish);
     let (method, body) = match args.switch {
         MaintenanceSwitch::On => (Method::PUT, Some(&wish)),
         MaintenanceSwitch::Off => (Method::DELETE, None),
@@ -286,6 +293,7 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         screen.done(&api.send(method, "/v2/maintenance", body, Duration::ZERO).await?).await?;
         if args.switch == MaintenanceSwitch::On {
             maintenance_end::warn_of_agent(&api).await;
+            machine::warn_of_calls(&api).await;
         }
         return Ok(());
     };

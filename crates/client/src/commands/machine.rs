@@ -1,0 +1,118 @@
+//! The maintenance of a whole machine: of its agent, and of the instances that other members have there.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use hyper::Method;
+use serde_json::json;
+use tidings_core::records::{Host, InstanceStatus};
+
+use super::answer::Answer;
+use super::http::{AgentClient, percent_encoded};
+use super::instance_request::{InstanceRequest, MAINTENANCE_ROUTE};
+use super::{Screen, maintenance_end};
+use crate::exit::CliFailure;
+use crate::output::print_to_stderr;
+use crate::output::table::printable;
+use crate::v2::{AgentJson, DoneJson, InstanceJson, InstancesJson, MaintenanceRequestJson, MemberJson, MembersJson};
+
+/// The beginning of the reason. It tells the machine's maintenance from one that an instance has for itself.
+const REASON: &str = "machine maintenance";
+
+/// The most instances that one warning names.
+const NAMED_MAX: usize = 20;
+
+/// Begins the maintenance of the agent's machine, or with `None` ends it.
+pub(super) async fn set_maintenance(
+    api: &AgentClient,
+    screen: &Screen<'_>,
+    wish: Option<MaintenanceRequestJson>,
+) -> Result<(), CliFailure> {
+    let begins = wish.is_some();
+    let method = if begins { Method::PUT } else { Method::DELETE };
+    let body = wish.map(|wish| {
+        let reason = if wish.reason.is_empty() { REASON.to_owned() } else { format!("{REASON}: {}", wish.reason) };
+        json!(MaintenanceRequestJson { reason, ..wish })
+    });
+    let agent = api.read::<AgentJson>("/v2/agent").await?.member;
+    let answer: Answer<DoneJson> = api.send(method.clone(), "/v2/maintenance", body.as_ref(), Duration::ZERO).await?;
+    if screen.is_table() {
+        screen.done(&answer).await?;
+    }
+    let mut instances = instances_beside(api, &agent).await?;
+    let separate: Vec<_> = instances.extract_if(.., |one| has_own_maintenance(one)).collect();
+    warn("these keep their own maintenance", &separate, "tidings maint off INSTANCE ends it");
+    let imported: Vec<_> = instances.extract_if(.., |one| one.origin.is_some()).collect();
+    warn("these are imported, and stay as they are", &imported, "change them in their source");
+    let down: Vec<_> = instances.extract_if(.., |one| !one.member_state.is_present() && !is_entry(one)).collect();
+    warn("the members of these are down", &down, "repeat the command if they start again");
+    let request = InstanceRequest {
+        method,
+        target: &agent.addr.ip().to_string(),
+        member: None,
+        route: MAINTENANCE_ROUTE,
+        body: body.as_ref(),
+        patience: Duration::ZERO,
+    };
+    let changed = request.change_all(api, screen, &instances).await?;
+    if begins {
+        maintenance_end::warn_of_agent(api).await;
+        maintenance_end::warn_of_owners(api, &changed).await;
+    }
+    Ok(())
+}
+
+/// Names the instances of the machine that get calls although its agent is in maintenance.
+pub(super) async fn warn_of_calls(api: &AgentClient) {
+    let found = async { instances_beside(api, &api.read::<AgentJson>("/v2/agent").await?.member).await };
+    match found.await {
+        Ok(mut instances) => {
+            instances.retain(|one| one.gets_calls.unwrap_or(one.healthy));
+            warn("these still get calls on this machine", &instances, "tidings maint on --machine takes them out too");
+        }
+        // The maintenance is set, so this is no reason to fail.
+        Err(failure) => {
+            print_to_stderr(&format!("warning: cannot tell what else gets calls on this machine: {failure}\n"))
+        }
+    }
+}
+
+/// The instances at the agent's IP address, and those of the other members there. The agent's maintenance is not enough
+/// even for its own, because a shared instance can move to another agent.
+async fn instances_beside(api: &AgentClient, agent: &MemberJson) -> Result<Vec<InstanceJson>, CliFailure> {
+    let ip = agent.addr.ip();
+    let members = api.read::<MembersJson>("/v2/members").await?.members;
+    let neighbours = members.iter().filter(|member| !member.is_self && member.addr.ip() == ip);
+    let at_address = format!("filter={}", percent_encoded(&format!("host == \"{ip}\"")));
+    let mut found = BTreeMap::new();
+    for query in neighbours.map(|member| format!("member={}", member.member_id)).chain([at_address]) {
+        let listed: InstancesJson = api.read(&format!("/v2/instances?namespace=*&group=*&{query}")).await?;
+        for one in listed.instances {
+            // An entry does not run where its agent does.
+            if !is_entry(&one) || one.record.address.host == Host::Ip(ip) {
+                found.insert((one.record.id.clone(), one.member_id.clone()), one);
+            }
+        }
+    }
+    Ok(found.into_values().collect())
+}
+
+fn is_entry(one: &InstanceJson) -> bool {
+    one.entry_zone.is_some()
+}
+
+fn has_own_maintenance(one: &InstanceJson) -> bool {
+    matches!(&one.record.status, InstanceStatus::Maintenance(reason) if !reason.starts_with(REASON))
+}
+
+fn warn(what: &str, instances: &[InstanceJson], next: &str) {
+    if instances.is_empty() {
+        return;
+    }
+    let named = instances.iter().take(NAMED_MAX).map(|one| format!("{} ({})", one.record.service, one.record.id));
+    let mut names: Vec<_> = named.collect();
+    if instances.len() > NAMED_MAX {
+        names.push(format!("and {} more", instances.len() - NAMED_MAX));
+    }
+    print_to_stderr(&format!("warning: {what}: {}; {next}\n", printable(&names.join(", "))));
+}

@@ -1,0 +1,110 @@
+//! Reads the directory in which deployment tools put services, one file each.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::Arg;
+use tidings_agent_base::services::{LOCAL_INSTANCES_MAX, check_definitions};
+
+use super::config_file::{ConfigFile, FileError};
+use super::config_location::mode_if_others_can_write;
+use super::merge::{MergedArguments, entry_key};
+use tidings_client::exit::{CliFailure, Exit};
+use tidings_client::output::print_to_stderr;
+use tidings_client::spec;
+
+/// Adds the services of `service_dir`, if that is set.
+///
+/// # Errors
+/// All that is wrong with the directory and its files.
+pub(super) fn add_services(merged: &mut MergedArguments, settings: &[Arg]) -> Result<(), CliFailure> {
+    let Some(dir) = merged.first("service_dir").map(PathBuf::from) else { return Ok(()) };
+    let paths = list(&dir).map_err(|why| CliFailure::new(Exit::Usage, format!("service_dir {dir:?}: {why}")))?;
+    let mut services = DirectoryServices::beside(merged, settings);
+    let errors: Vec<_> = paths.iter().filter_map(|path| services.read(path).err()).collect();
+    if !errors.is_empty() {
+        return Err(CliFailure::new(Exit::Usage, errors.join("\nerror: ")));
+    }
+    merged.add_services_of_files(dir.display().to_string(), services.specs);
+    Ok(())
+}
+
+/// The files with services, in the order of their names.
+fn list(dir: &Path) -> Result<Vec<PathBuf>, String> {
+    let unreadable = |error| format!("{error}; it must be a directory that this user can read");
+    let entries = fs::read_dir(dir).map_err(unreadable)?;
+    if let Some(mode) = mode_if_others_can_write(&fs::metadata(dir).map_err(unreadable)?) {
+        return Err(format!("other users can write it (mode {mode:03o}) and add commands; chmod go-w it"));
+    }
+    let mut paths = Vec::new();
+    for entry in entries {
+        let entry = entry.map_err(unreadable)?;
+        let path = entry.path();
+        // Editors, rsync and Kubernetes keep their temporary files hidden.
+        if entry.file_name().as_encoded_bytes().starts_with(b".") {
+            continue;
+        }
+        if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml")) {
+            paths.push(path);
+        } else {
+            print_to_stderr(&format!("warning: {path:?} is not read, because its name does not end with .toml\n"));
+        }
+        if paths.len() > LOCAL_INSTANCES_MAX {
+            return Err(format!("it has more than {LOCAL_INSTANCES_MAX} files; move some to another agent"));
+        }
+    }
+    paths.sort();
+    Ok(paths)
+}
+
+/// The services that were read so far.
+struct DirectoryServices {
+    member: String,
+    /// The settings that a file may have.
+    allowed: Vec<Arg>,
+    /// The file that has each instance id.
+    files: BTreeMap<String, String>,
+    specs: Vec<OsString>,
+}
+
+impl DirectoryServices {
+    fn beside(merged: &MergedArguments, settings: &[Arg]) -> Self {
+        let member = merged.first("name").unwrap_or_default().to_string_lossy().into_owned();
+        let mut files = BTreeMap::new();
+        for source in merged.sources("service").iter().filter(|source| source.is_from_file) {
+            for spec in &source.values {
+                files.insert(entry_key("service", &spec.to_string_lossy(), &member), source.origin.clone());
+            }
+        }
+        let allowed = settings.iter().filter(|setting| setting.get_id() == "service").cloned().collect();
+        Self { member, allowed, files, specs: Vec::new() }
+    }
+
+    fn read(&mut self, path: &Path) -> Result<(), String> {
+        let name = path.display();
+        let mut file = ConfigFile::read(path, &self.allowed).map_err(|errors| describe(&errors[0]))?;
+        let (specs, _) = file.values.remove("service").unwrap_or_default();
+        for spec in &specs {
+            let id = entry_key("service", spec, &self.member);
+            if let Some(other) = self.files.insert(id.clone(), name.to_string()) {
+                return Err(format!("{name}: a service in {other} has the id {id:?} too; give one of them another id"));
+            }
+        }
+        let definitions: Vec<_> = specs.iter().filter_map(|spec| spec::parse_service(spec).ok()).collect();
+        check_definitions(&definitions, &self.member)
+            .map_err(|(service, error)| format!("{name}: service {service:?}: {error}"))?;
+        self.specs.extend(specs.into_iter().map(Into::into));
+        Ok(())
+    }
+}
+
+fn describe(error: &FileError) -> String {
+    match error {
+        FileError::UnknownKey { place, key, .. } => {
+            format!("{place}: {key:?} is outside a table [[service]], and a file in service_dir has only those")
+        }
+        other => other.to_string(),
+    }
+}
