@@ -20,6 +20,11 @@ not_run=(
     "install: Installing tidings 1 = tests/system/install/install.sh runs contrib/release.sh"
     "install: From source 1 = tests/system/install/install_from_source.sh runs it"
     "install: From source 2 = tests/system/install/install_from_source.sh runs it"
+    "three-machines: Run a program 2 = .ci/full machines runs it"
+    "register: In the agent's configuration 2 = .ci/full machines runs it"
+    "operate: Deploy a new version 1 = .ci/full machines runs it"
+    "operate: Patch or reboot a machine 1 = .ci/full machines runs it"
+    "operate: Patch or reboot a machine 2 = .ci/full machines runs it"
     "embedding: On your laptop 1 = .ci/full embedding runs it"
     "embedding: Make a key 1 = .ci/full embedding runs it"
     "embedding: Start on each machine 1 = .ci/full embedding runs it"
@@ -105,12 +110,7 @@ mkdir "$work/shared"
 dist="$work/shared/dist"
 mkdir "$dist"
 install "$tidings" "$dist/tidings-0.1.6-x86_64-linux"
-install -D "$tidings" "$work/package/usr/bin/tidings"
-install -D -m 644 -t "$work/package/usr/lib/systemd/system" contrib/systemd/*.service
-install -D -t "$work/package/DEBIAN" contrib/debian/*
-printf '%s\n' "Package: tidings" "Version: 0.1.6" "Architecture: all" "Maintainer: none" "Description: a test" \
-    >"$work/package/DEBIAN/control"
-dpkg-deb --root-owner-group -Znone --build "$work/package" "$dist/tidings_0.1.6_amd64.deb" >/dev/null
+"$here/package.sh" "$tidings" "$dist"
 ip link add bridge0 type bridge
 ip link set bridge0 up
 declare -A leader
@@ -253,11 +253,6 @@ for n in 1 2 3; do
 until_true 'tidings get web | grep -c passing | grep 2'
 $(block three-machines 'Register a service' 2)"
 done
-
-on 1 "cd /
-systemd-run --quiet --unit=files $(block three-machines 'Run a program')"
-on 3 "until_true 'tidings get files | grep 10.0.0.1:8000 | grep passing'"
-on 1 "systemctl stop files"
 
 step "operate.md: a reload"
 # The unit logs at the level info, but only by default.

@@ -15,6 +15,7 @@ import time
 import pytest
 from harness.builds import cargo_build
 from harness.hosts import Host, inside
+from harness.manual import block
 from harness.packages import ROOT, TARGET
 from harness.waiting import until
 
@@ -22,12 +23,6 @@ pytestmark = pytest.mark.step("embedding")
 
 SHOP = TARGET / "embedding/debug/shop"
 CALLS = 30
-
-
-def block(page, heading, language):
-    """The first code block of this language below a heading."""
-    section = (ROOT / page).read_text().split(f"\n## {heading}\n")[1]
-    return section.split(f"```{language}\n")[1].split("```")[0]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -135,6 +130,8 @@ def beside_an_agent(network, one):
     settings = block("docs/guides/three-machines.md", "Configure", "toml").replace('"main"', '"prod"')
     (four.folder / "tidings").mkdir()
     file = four.folder / "tidings/tidings.toml"
+    (four.folder / "services.d").mkdir()
+    settings = settings.replace("/etc/tidings/services.d", str(four.folder / "services.d"))
     file.write_text(settings.replace("/etc/tidings/key", str(one.folder / "cluster.key")))
     four.start("tidings node &")
     four.wait_for("shop", ["10.0.0.1", "10.0.0.2", "10.0.0.33"])

@@ -42,6 +42,7 @@ DEBIAN_PACKAGES = {
     "nft": "nftables",
     "ping": "iputils-ping",
     "protoc": "protobuf-compiler",
+    "systemd-nspawn": "systemd-container",
     "vde_switch": "vde-switch",
     "wirefilter": "vde-wirefilter",
 }

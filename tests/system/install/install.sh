@@ -121,7 +121,8 @@ done
 
 cp "$dist"/tidings_*.deb "$WORK/old/tidings.deb"
 within old dpkg --install /tidings.deb >"$WORK/dpkg.log" 2>&1
-SYSTEMD_LOG_LEVEL=warning systemd-analyze verify --man=no --root="$WORK/old" tidings.service tidings-template.service
+SYSTEMD_LOG_LEVEL=warning systemd-analyze verify --man=no --root="$WORK/old" tidings.service tidings-template.service \
+    tidings-run@web.service
 # systemd makes this directory.
 within old install --directory --owner=tidings --mode=700 /var/lib/tidings
 read -ra command < <(sed -n 's/^ExecStart=//p' "$WORK/old/usr/lib/systemd/system/tidings.service")
