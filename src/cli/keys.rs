@@ -111,10 +111,9 @@ fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey>, C
     key_file::read_key_file(path, allow_readable).map_err(|error| {
         let (exit, advice) = match &error {
             KeyFileError::Exposed(_) => (Exit::Refused, ", or use --allow-readable-key-file"),
-            KeyFileError::Io(error) if error.kind() == ErrorKind::PermissionDenied => (
-                Exit::Failed,
-                "; run as a user that may read it, such as one in its group, or name a copy with --key-file",
-            ),
+            KeyFileError::Io(error) if error.kind() == ErrorKind::PermissionDenied => {
+                (Exit::Failed, "; give it the mode 640 and a group of this user, or name a copy with --key-file")
+            }
             KeyFileError::Io(error) if error.kind() == ErrorKind::NotFound => {
                 (Exit::Failed, "; copy the cluster's key there, or make one for a new cluster with tidings keygen")
             }

@@ -23,9 +23,17 @@ fn its_maintenance_covers_all_its_members_and_ends_no_other_maintenance() {
     assert!(warning.contains("still get calls on this machine: web (web@near:80);"), "{warning}");
     assert_eq!(cli(&["maint", "on", "--machine", "--reason", "patches"]).0, Some(0));
     eventually("the machine is out", || called() == [true, false, false, false]);
+    assert!(cli(&["maint", "off"]).2.contains("stay in the machine's maintenance: web"));
     let (code, _, warning) = cli(&["maint", "off", "--machine"]);
     assert!(code == Some(0) && warning.contains("their own maintenance: broken"), "{warning}");
     eventually("the machine is back", || called() == [true, true, false, true]);
+
+    for (reason, is_back) in [("", true), ("disk", false)] {
+        for words in [["on", &format!("--reason={reason}")], ["on", "--machine"], ["off", "--machine"]] {
+            assert_eq!(cli(&["maint", words[0], words[1]]).0, Some(0));
+        }
+        eventually("only a reason keeps the agent out", || called() == [true, true, false, is_back]);
+    }
 }
 
 #[test]

@@ -310,9 +310,10 @@ impl PastEventWriter {
         let is_by_owner = matches!(reason, GoneReason::Withdrawn | GoneReason::OwnerLeft);
         let is_drained = is_by_owner && is_draining(&instance) && program_end.is_none();
         let (event, what) = match &why_out {
-            _ if is_by_owner && self.members[&owner].has_stopped_early => {
-                ("instance_not_drained", "was withdrawn without a drain: its program was stopped beside tidings run")
-            }
+            _ if is_by_owner && self.members[&owner].has_stopped_early => (
+                "instance_not_drained",
+                "was withdrawn without a drain: its program stopped before tidings run told it to",
+            ),
             _ if is_drained && self.members[&owner].has_drain_timed_out => {
                 ("instance_drain_timed_out", "was withdrawn after a drain that timed out: calls may have been cut off")
             }

@@ -231,7 +231,14 @@ fn check(file: &FileArg) -> Result<String, CliFailure> {
             .expect("writing to a string does not fail");
     }
     let has_slips = super::validate::likely_slips(&member.shown).next().is_some();
-    let verdict = if has_slips { "valid, but see the warnings" } else { "nothing wrong" };
+    #[cfg(unix)]
+    let unreadable = super::unit_user::unreadable_files(&file.path, &member.values);
+    #[cfg(not(unix))]
+    let unreadable = Vec::<String>::new();
+    for warning in &unreadable {
+        tidings_client::output::print_to_stderr(&format!("warning: {warning}\n"));
+    }
+    let verdict = if has_slips || !unreadable.is_empty() { "valid, but see the warnings" } else { "nothing wrong" };
     Ok(format!("{}: {} settings, {verdict}\n{notes}", file.path.display(), file.values.len()))
 }
 

@@ -11,6 +11,9 @@ pub(crate) const FILE_ENV: &str = "TIDINGS_CONFIG";
 /// Configuration file in the current directory. It is read if no other file is named.
 pub(super) const LOCAL_FILE: &str = "tidings.toml";
 
+/// The file of the package's unit.
+pub(super) const SYSTEM_FILE: &str = "/etc/tidings/tidings.toml";
+
 /// Returns the first default location where a configuration file exists.
 pub(crate) fn find() -> Result<Option<PathBuf>, CliFailure> {
     let found = default_places().find(|place| place.is_file());
@@ -27,14 +30,14 @@ pub(super) fn default_places() -> impl Iterator<Item = PathBuf> {
     let places = [
         Some(PathBuf::from(LOCAL_FILE)),
         home.map(|home| home.join("tidings/tidings.toml")),
-        Some(PathBuf::from("/etc/tidings/tidings.toml")),
+        Some(PathBuf::from(SYSTEM_FILE)),
     ];
     places.into_iter().flatten()
 }
 
 /// Refuses `./tidings.toml` if another user may have written it. This is needed because the user has not named the
 /// file, and it can contain commands that the node runs.
-fn check_local_file() -> Result<(), CliFailure> {
+pub(super) fn check_local_file() -> Result<(), CliFailure> {
     for (place, shown) in [(LOCAL_FILE, "./tidings.toml"), (".", "its directory")] {
         let about =
             std::fs::metadata(place).map_err(|error| CliFailure::new(Exit::Failed, format!("{shown}: {error}")))?;

@@ -13,7 +13,7 @@ use super::data_dir_user::is_of_agent;
 use super::merge::MergedArguments;
 use super::node_args::{is_in_use, parse_bind};
 use crate::settings::config_file::ConfigFile;
-use crate::settings::config_location::{LOCAL_FILE, default_places, find};
+use crate::settings::config_location::{LOCAL_FILE, check_local_file, default_places};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::print_to_stderr;
 
@@ -57,16 +57,19 @@ pub(crate) fn file_of_run(
     named: Option<ConfigFile>,
     settings: &[Arg],
 ) -> Result<Option<ConfigFile>, CliFailure> {
-    named.map(|file| named_file(run, file)).or_else(|| unnamed_file(run, settings)).transpose()
+    let unnamed = || default_places().filter(|path| path.is_file()).find_map(|path| unnamed_file(run, path, settings));
+    named.map(|file| named_file(run, file)).or_else(unnamed).transpose()
 }
 
 /// What `run` takes from the file at a default location, if its agent serves other machines.
-fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<Result<ConfigFile, CliFailure>> {
-    // The user has not asked for this file, so a file that cannot be used is no error.
-    let path: PathBuf = find().ok()??;
+fn unnamed_file(run: &MergedArguments, path: PathBuf, settings: &[Arg]) -> Option<Result<ConfigFile, CliFailure>> {
     let has_own_cluster = run.is_given("cluster") || run.is_given("join");
     // The current directory may be a project, with the file for its servers.
     let is_of_machine = path != Path::new(LOCAL_FILE);
+    // The user has not asked for this file, so a file that cannot be used is no error.
+    if !is_of_machine {
+        check_local_file().ok()?;
+    }
     let file = match ConfigFile::read(&path, settings) {
         Ok(file) => file,
         Err(_) if !is_of_machine => return None,
@@ -74,7 +77,7 @@ fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<Result<Config
             if !has_own_cluster {
                 print_to_stderr(&format!("warning: the agent's settings are not used: {}\n", errors[0]));
             }
-            return at_free_port(run, path).map(Ok);
+            return at_free_port(run, path, false).map(Ok);
         }
     };
     let bind = bind_of(&file).filter(|bind| !bind.ip().is_loopback())?;
@@ -94,18 +97,24 @@ fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<Result<Config
     if bind.port() != DEFAULT_GOSSIP.port() || !bind.ip().is_unspecified() {
         return None;
     }
-    let mut settings = at_free_port(run, path)?;
-    if run.first("cluster").and_then(|name| name.to_str()) == value_of(&file, "cluster") {
-        settings.values.insert("join".to_owned(), (vec![DEFAULT_GOSSIP.to_string()], 1));
-    }
-    Some(Ok(settings))
+    let has_cluster_of_agent = run.first("cluster").and_then(|name| name.to_str()) == value_of(&file, "cluster");
+    at_free_port(run, path, has_cluster_of_agent).map(Ok)
 }
 
 /// Settings that leave the default port to the agent of the file at `path`. `None` if `run` would not take it anyway.
-fn at_free_port(run: &MergedArguments, path: PathBuf) -> Option<ConfigFile> {
-    let bind = vec![SocketAddr::new(DEFAULT_GOSSIP.ip(), 0).to_string()];
-    let would_take_it = !run.is_given("bind") && !has_member_at_default_port();
-    would_take_it.then(|| ConfigFile { path, values: [("bind".to_owned(), (bind, 1))].into() })
+fn at_free_port(run: &MergedArguments, path: PathBuf, joins_agent: bool) -> Option<ConfigFile> {
+    if run.is_given("bind") || has_member_at_default_port() {
+        return None;
+    }
+    let setting = |id: &str, addr: SocketAddr| (id.to_owned(), (vec![addr.to_string()], 1));
+    let mut values = vec![setting("bind", SocketAddr::new(DEFAULT_GOSSIP.ip(), 0))];
+    if joins_agent {
+        values.push(setting("join", DEFAULT_GOSSIP));
+    } else if !run.is_given("join") {
+        let next = "so that other members find this one, use --bind and --join";
+        print_to_stderr(&format!("warning: {DEFAULT_GOSSIP} is left to the agent of {path:?}; {next}\n"));
+    }
+    Some(ConfigFile { path, values: values.into_iter().collect() })
 }
 
 /// Members listen on TCP too. Binding the port as a test would make two programs that start together see each other.

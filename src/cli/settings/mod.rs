@@ -21,4 +21,6 @@ mod service_dir;
 pub(super) mod setting;
 pub(super) mod sources;
 pub(super) mod spelling;
+#[cfg(unix)]
+mod unit_user;
 pub(super) mod validate;

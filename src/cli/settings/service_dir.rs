@@ -31,6 +31,15 @@ pub(super) fn add_services(merged: &mut MergedArguments, settings: &[Arg]) -> Re
     Ok(())
 }
 
+pub(super) fn is_service_file(path: &Path) -> bool {
+    !is_hidden(path) && path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
+}
+
+/// Editors, rsync and Kubernetes keep their temporary files hidden.
+fn is_hidden(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+}
+
 /// The files with services, in the order of their names.
 fn list(dir: &Path) -> Result<Vec<PathBuf>, String> {
     let unreadable = |error| format!("{error}; it must be a directory that this user can read");
@@ -40,15 +49,10 @@ fn list(dir: &Path) -> Result<Vec<PathBuf>, String> {
     }
     let mut paths = Vec::new();
     for entry in entries {
-        let entry = entry.map_err(unreadable)?;
-        let path = entry.path();
-        // Editors, rsync and Kubernetes keep their temporary files hidden.
-        if entry.file_name().as_encoded_bytes().starts_with(b".") {
-            continue;
-        }
-        if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml")) {
+        let path = entry.map_err(unreadable)?.path();
+        if is_service_file(&path) {
             paths.push(path);
-        } else {
+        } else if !is_hidden(&path) {
             print_to_stderr(&format!("warning: {path:?} is not read, because its name does not end with .toml\n"));
         }
         if paths.len() > LOCAL_INSTANCES_MAX {

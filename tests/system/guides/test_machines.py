@@ -117,10 +117,14 @@ def test_a_deployment_loses_no_call(hosts):
     assert "http.server 8000" in hosts[1].run("pgrep --list-full --euid files")
     assert "KillMode" not in hosts[1].run("journalctl --unit tidings-run@files")
 
+    assert "nothing wrong" in hosts[2].run("tidings config check")
+    warnings = hosts[2].run("chmod 600 /etc/tidings/key /etc/tidings/services.d/*; tidings config check")
+    assert warnings.count("the agent's user tidings cannot read") == 2
+
     hosts[1].write("/etc/systemd/system/tidings-run@files.service.d/usual.conf", "[Service]\nKillMode=control-group\n")
     hosts[1].run("systemctl daemon-reload; systemctl stop tidings-run@files")
     until("the log has the remedy", lambda: "KillMode=mixed" in hosts[1].run("journalctl --unit tidings-run@files"))
-    until("the history tells", lambda: "stopped beside tidings run" in hosts[0].cli("history", "files"))
+    until("the history tells", lambda: "stopped before tidings run told" in hosts[0].cli("history", "files"))
 
 
 def test_the_maintenance_of_a_machine_loses_no_call_and_outlasts_a_reboot(hosts):

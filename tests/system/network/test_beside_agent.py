@@ -43,7 +43,10 @@ def address_of(host):
     return json.loads(host.wait_until_ready().http("/v2/agent"))["member"]["addr"].removesuffix(":7900")
 
 
-def test_a_program_waits_for_its_agent_and_takes_its_address(host):
+@pytest.mark.parametrize("ip", ["10.77.0.1", "192.0.2.1"])
+def test_a_program_waits_for_its_agent_and_takes_its_address(network, ip):
+    host = Host(network, ip)
+    (network.dir / "tidings.toml").write_text("")
     host.shell(DOCKER)
     run(host).wait_for_line("does not run")
     time.sleep(1)

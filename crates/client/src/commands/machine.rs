@@ -7,14 +7,15 @@ use hyper::Method;
 use serde_json::json;
 use tidings_core::records::{Host, InstanceStatus};
 
-use super::answer::Answer;
 use super::http::{AgentClient, percent_encoded};
 use super::instance_request::{InstanceRequest, MAINTENANCE_ROUTE};
 use super::{Screen, maintenance_end};
 use crate::exit::CliFailure;
 use crate::output::print_to_stderr;
 use crate::output::table::printable;
-use crate::v2::{AgentJson, DoneJson, InstanceJson, InstancesJson, MaintenanceRequestJson, MemberJson, MembersJson};
+use crate::v2::{
+    AgentJson, InstanceJson, InstancesJson, MaintenanceRequestJson, MemberJson, MembersJson, RegistrationsJson,
+};
 
 /// The beginning of the reason. It tells the machine's maintenance from one that an instance has for itself.
 const REASON: &str = "machine maintenance";
@@ -35,13 +36,38 @@ pub(super) async fn set_maintenance(
         json!(MaintenanceRequestJson { reason, ..wish })
     });
     let agent = api.read::<AgentJson>("/v2/agent").await?.member;
-    let answer: Answer<DoneJson> = api.send(method.clone(), "/v2/maintenance", body.as_ref(), Duration::ZERO).await?;
-    if screen.is_table() {
-        screen.done(&answer).await?;
+    let own: RegistrationsJson = api.read("/v2/registrations").await?;
+    // A plain `maint on` advises this command, so its maintenance is replaced unless it has a reason.
+    match own.maintenance.filter(|one| !one.reason.is_empty() && !one.reason.starts_with(REASON)) {
+        Some(other) => print_to_stderr(&format!(
+            "warning: the agent keeps its own maintenance {:?}; it ends with tidings maint off, or at its time limit\n",
+            other.reason
+        )),
+        None => {
+            let answer = api.send(method.clone(), "/v2/maintenance", body.as_ref(), Duration::ZERO).await?;
+            if screen.is_table() {
+                screen.done(&answer).await?;
+            }
+        }
     }
     let mut instances = instances_beside(api, &agent).await?;
-    let separate: Vec<_> = instances.extract_if(.., |one| has_own_maintenance(one)).collect();
-    warn("these keep their own maintenance", &separate, "tidings maint off INSTANCE ends it");
+    // A lease that has run out hides a maintenance in the status.
+    let reasons: BTreeMap<_, _> =
+        own.registrations.iter().filter_map(|one| Some((&one.record.id, &one.maintenance.as_ref()?.reason))).collect();
+    let has_own_maintenance = |one: &mut InstanceJson| {
+        let reason = match &one.record.status {
+            _ if one.member_id == agent.member_id => reasons.get(&one.record.id).copied(),
+            InstanceStatus::Maintenance(reason) => Some(reason),
+            _ => None,
+        };
+        reason.is_some_and(|reason| !reason.starts_with(REASON))
+    };
+    let separate: Vec<_> = instances.extract_if(.., has_own_maintenance).collect();
+    warn(
+        "these keep their own maintenance",
+        &separate,
+        "it ends with tidings maint off INSTANCE, or at its time limit",
+    );
     let imported: Vec<_> = instances.extract_if(.., |one| one.origin.is_some()).collect();
     warn("these are imported, and stay as they are", &imported, "change them in their source");
     let down: Vec<_> = instances.extract_if(.., |one| !one.member_state.is_present() && !is_entry(one)).collect();
@@ -54,7 +80,12 @@ pub(super) async fn set_maintenance(
         body: body.as_ref(),
         patience: Duration::ZERO,
     };
-    let changed = request.change_all(api, screen, &instances).await?;
+    let changed = request.change_all(api, screen, &instances).await.map_err(|failure| {
+        CliFailure::new(
+            failure.exit,
+            format!("{failure}; only a part of the machine is changed, so repeat the command"),
+        )
+    })?;
     if begins {
         maintenance_end::warn_of_agent(api).await;
         maintenance_end::warn_of_owners(api, &changed).await;
@@ -62,17 +93,23 @@ pub(super) async fn set_maintenance(
     Ok(())
 }
 
-/// Names the instances of the machine that get calls although its agent is in maintenance.
-pub(super) async fn warn_of_calls(api: &AgentClient) {
+/// Names the instances of the machine that the beginning or the end of its agent's maintenance does not reach.
+pub(super) async fn warn_of_rest(api: &AgentClient, has_begun: bool) {
     let found = async { instances_beside(api, &api.read::<AgentJson>("/v2/agent").await?.member).await };
     match found.await {
-        Ok(mut instances) => {
+        Ok(mut instances) if has_begun => {
             instances.retain(|one| one.gets_calls.unwrap_or(one.healthy));
             warn("these still get calls on this machine", &instances, "tidings maint on --machine takes them out too");
         }
-        // The maintenance is set, so this is no reason to fail.
+        Ok(mut instances) => {
+            instances.retain(
+                |one| matches!(&one.record.status, InstanceStatus::Maintenance(why) if why.starts_with(REASON)),
+            );
+            warn("these stay in the machine's maintenance", &instances, "tidings maint off --machine ends it");
+        }
+        // The change is made, so this is no reason to fail.
         Err(failure) => {
-            print_to_stderr(&format!("warning: cannot tell what else gets calls on this machine: {failure}\n"))
+            print_to_stderr(&format!("warning: cannot list the other instances of this machine: {failure}\n"))
         }
     }
 }
@@ -99,10 +136,6 @@ async fn instances_beside(api: &AgentClient, agent: &MemberJson) -> Result<Vec<I
 
 fn is_entry(one: &InstanceJson) -> bool {
     one.entry_zone.is_some()
-}
-
-fn has_own_maintenance(one: &InstanceJson) -> bool {
-    matches!(&one.record.status, InstanceStatus::Maintenance(reason) if !reason.starts_with(REASON))
 }
 
 fn warn(what: &str, instances: &[InstanceJson], next: &str) {

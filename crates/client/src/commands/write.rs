@@ -293,8 +293,8 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         screen.done(&api.send(method, "/v2/maintenance", body, Duration::ZERO).await?).await?;
         if args.switch == MaintenanceSwitch::On {
             maintenance_end::warn_of_agent(&api).await;
-            machine::warn_of_calls(&api).await;
         }
+        machine::warn_of_rest(&api, args.switch == MaintenanceSwitch::On).await;
         return Ok(());
     };
     let line = |record: &Instance| match args.switch {

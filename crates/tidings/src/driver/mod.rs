@@ -152,6 +152,8 @@ pub(crate) struct DriverConfig {
     pub(crate) has_named_targets: bool,
     /// How long a member whose join targets lead back to it waits for others.
     pub(crate) founds_after: Duration,
+    /// Whether the start fails without a join.
+    pub(crate) must_join: bool,
     pub(crate) data_dir: Option<PathBuf>,
     pub(crate) trust: Trust,
     pub(crate) tuning: Tuning,
@@ -306,7 +308,7 @@ impl Driver {
             bound: local,
             saved: last,
             seeds: &seeds_found.addrs,
-            patience: if plan.has_named_targets { plan.founds_after } else { Duration::ZERO },
+            patience: if plan.must_join { plan.founds_after } else { Duration::ZERO },
             cluster: &config.cluster,
             trust: &plan.trust,
             clock,

@@ -1,6 +1,7 @@
 //! Chooses the address that a starting member advertises, if its machine has several. A new interface, such as the
 //! bridge of a container engine, must neither stop the member nor move it.
 
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ pub(crate) struct FirstAddress<'a> {
     /// What its last start has advertised.
     pub(crate) saved: Option<SocketAddr>,
     pub(crate) seeds: &'a [SocketAddr],
-    /// How long it waits for a seed on this machine, if nothing else decides.
+    /// How long it waits if all its seeds are on this machine, and none of them runs.
     pub(crate) patience: Duration,
     pub(crate) cluster: &'a str,
     pub(crate) trust: &'a Trust,
@@ -34,16 +35,7 @@ impl FirstAddress<'_> {
     /// # Errors
     /// No address fits, or nothing decides between several.
     pub(crate) async fn choose(&self) -> Result<SocketAddr, AdvertiseError> {
-        let gives_up_at = self.clock.now() + self.patience;
-        let has_local_seed = self.seeds.iter().any(|seed| seed.ip().is_loopback() && self.is_another_member(seed));
-        loop {
-            match self.how.resolve(self.bound, self.preferred().await?) {
-                Err(AdvertiseError::Ambiguous { .. }) if has_local_seed && self.clock.now() < gives_up_at => {
-                    tokio::time::sleep(AGENT_ANSWERS_WITHIN).await;
-                }
-                chosen => return chosen,
-            }
-        }
+        self.how.resolve(self.bound, self.preferred().await?)
     }
 
     /// The saved address, or else that of the machine's agent, or else the one that leads to the seeds.
@@ -59,29 +51,43 @@ impl FirstAddress<'_> {
         if let Some(saved) = self.saved.filter(|saved| choices.contains(&saved.ip())) {
             return Ok(Some(saved.ip()));
         }
-        for member in self.local_members(&listed) {
-            if let Some(ip) = self.address_of(member).await.filter(|ip| choices.contains(ip)) {
-                return Ok(Some(ip));
-            }
-        }
         let mut routed = self.seeds.iter().filter_map(|seed| source_towards(*seed)).filter(|ip| choices.contains(ip));
-        Ok(routed.next().filter(|first| routed.all(|other| other == *first)))
+        let routed = routed.next().filter(|first| routed.all(|other| other == *first));
+        let gives_up_at = self.clock.now() + self.patience;
+        loop {
+            let mut stopped_seeds = 0;
+            for member in self.local_members(&listed) {
+                match self.address_of(member).await {
+                    Ok(ip) if choices.contains(&ip) => return Ok(Some(ip)),
+                    Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                        stopped_seeds += usize::from(self.seeds.contains(&member));
+                    }
+                    _ => {}
+                }
+            }
+            if routed.is_some()
+                || self.seeds.is_empty()
+                || stopped_seeds < self.seeds.len()
+                || self.clock.now() >= gives_up_at
+            {
+                return Ok(routed);
+            }
+            tokio::time::sleep(AGENT_ANSWERS_WITHIN).await;
+        }
     }
 
     /// Where the machine's agent may listen: at a seed on this machine, or at the default port.
     fn local_members(&self, listed: &[LocalAddress]) -> Vec<SocketAddr> {
         let is_local = |seed: &SocketAddr| seed.ip().is_loopback() || listed.iter().any(|one| one.ip == seed.ip());
-        let all = self.seeds.iter().copied().filter(is_local).chain([DEFAULT_GOSSIP]);
-        all.filter(|member| self.is_another_member(member)).take(ASKED_MAX).collect()
+        let default = (!self.seeds.contains(&DEFAULT_GOSSIP)).then_some(DEFAULT_GOSSIP);
+        let all = self.seeds.iter().copied().filter(is_local).chain(default);
+        all.filter(|member| member.port() != self.bound.port()).take(ASKED_MAX).collect()
     }
 
-    fn is_another_member(&self, local: &SocketAddr) -> bool {
-        local.port() != self.bound.port()
-    }
-
-    async fn address_of(&self, member: SocketAddr) -> Option<IpAddr> {
-        let mut probe = HelloProbe::new(self.cluster, self.trust, self.clock.now(), member).ok()?;
-        Some(probe.ask(HelloSize::Smallest, AGENT_ANSWERS_WITHIN).await.ok()?.addr.ip())
+    async fn address_of(&self, member: SocketAddr) -> io::Result<IpAddr> {
+        let mut probe =
+            HelloProbe::new(self.cluster, self.trust, self.clock.now(), member).map_err(io::Error::other)?;
+        Ok(probe.ask(HelloSize::Smallest, AGENT_ANSWERS_WITHIN).await?.addr.ip())
     }
 }
 

@@ -92,6 +92,7 @@ impl Builder {
             join: Vec::new(),
             has_named_targets: false,
             founds_after: JOIN_WAIT,
+            must_join: false,
             data_dir: None,
             trust: Trust::default(),
             tuning: Tuning::default(),
@@ -291,6 +292,7 @@ impl Builder {
         if let JoinPolicy::Require(wait) | JoinPolicy::Warn(wait) = policy {
             self.plan.founds_after = wait;
         }
+        self.plan.must_join = matches!(policy, JoinPolicy::Require(_));
         let registry = Registry::new(DriverHandle::start(self.plan).await?);
         let (wait, is_required) = match policy {
             JoinPolicy::Background => return Ok(registry),

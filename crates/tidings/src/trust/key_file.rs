@@ -20,7 +20,7 @@ pub enum KeyFileError {
     #[error("{0}")]
     Io(#[from] io::Error),
     /// Other users can read the file.
-    #[error("other users can read it (mode {0:03o}); chmod 600 it, or 640 to let its group read it")]
+    #[error("other users can read it (mode {0:03o}); chmod 640 it, or chmod 600 it if only its owner runs members")]
     Exposed(u32),
     /// The file is too large to be a key file.
     #[error("it has {0} bytes, the limit is {KEY_FILE_BYTES_MAX}")]

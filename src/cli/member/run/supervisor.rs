@@ -39,7 +39,8 @@ const JOB_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) const INTERRUPTED: u8 = 130;
 
 /// By default, systemd signals all processes of a unit at once.
-const SIGNAL_ONLY_RUN: &str = "signal only tidings run: under systemd, use tidings-run@.service or set KillMode=mixed";
+const SIGNAL_ONLY_RUN: &str =
+    "to stop it, signal only tidings run: under systemd, use tidings-run@.service or set KillMode=mixed";
 
 pub(super) struct Supervisor<'a> {
     pub(super) args: &'a RunCommandArgs,
@@ -270,7 +271,7 @@ impl Supervisor<'_> {
         // Ctrl-C reaches the program on purpose.
         if self.interrupted.is_empty() {
             self.tell(&format!(
-                "warning: the command has stopped during the drain, and may have lost calls; {SIGNAL_ONLY_RUN}"
+                "warning: the command has stopped or crashed before its drain was over; {SIGNAL_ONLY_RUN}"
             ));
         }
         self.announce(NOT_DRAINED_TAG, "true").await;
