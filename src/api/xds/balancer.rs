@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use prost::Message;
 
 use super::messages::{
-    LeastRequestPolicy, LoadBalancingPolicy, OfferedPolicy, TypedExtensionConfig, WrrLocality, XdsNode, extension,
+    LeastRequestPolicy, LoadBalancingPolicy, OfferedPolicy, OutlierDetection, TypedExtensionConfig, WrrLocality,
+    XdsDuration, XdsNode, extension,
 };
 
 pub(super) const BALANCER_KEY: &str = "tidings_balancer";
@@ -16,10 +17,25 @@ const ROUND_ROBIN: &str = "round_robin";
 /// quarter of the calls.
 const DRAWS: u32 = 3;
 
+/// The library's ejection, as far as gRPC's proposal A50 can state it: five calls, and 30 % of the instances. By its
+/// defaults, more than 85 % of the calls must fail, and the first ejection lasts 30 s.
+pub(super) const OUTLIER_DETECTION: OutlierDetection = OutlierDetection {
+    // gRPC sends no single probe, so a broken instance gets calls for this long after each ejection.
+    interval: Some(XdsDuration { seconds: 2 }),
+    max_ejection_percent: Some(30),
+    // gRPC counts every status but OK, so a slightly lower rate of success shows no fault.
+    enforcing_success_rate: Some(0),
+    enforcing_failure_percentage: Some(100),
+    // Clients count only the instances with enough calls, and a broken one may attract nearly all.
+    failure_percentage_minimum_hosts: Some(1),
+    failure_percentage_request_volume: Some(5),
+};
+
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub(super) enum XdsBalancer {
     #[default]
     RoundRobin,
+    GrpcRoundRobin,
     GrpcLeastRequest,
     EnvoyLeastRequest,
 }
@@ -27,6 +43,7 @@ pub(super) enum XdsBalancer {
 impl XdsBalancer {
     pub(super) fn asked_by(node: &XdsNode) -> Result<Self, String> {
         match node.metadata_text(BALANCER_KEY) {
+            None | Some(ROUND_ROBIN) if node.user_agent_name.starts_with("gRPC") => Ok(Self::GrpcRoundRobin),
             None | Some(ROUND_ROBIN) => Ok(Self::RoundRobin),
             Some(LEAST_REQUEST) if node.user_agent_name == "envoy" => Ok(Self::EnvoyLeastRequest),
             Some(LEAST_REQUEST) => Ok(Self::GrpcLeastRequest),
@@ -34,6 +51,11 @@ impl XdsBalancer {
                 "{BALANCER_KEY} in the node's metadata must be {LEAST_REQUEST} or {ROUND_ROBIN}, not \"{other:.64}\""
             )),
         }
+    }
+
+    /// Whether the client gets [`OUTLIER_DETECTION`]. Least request alone prefers an instance that fails fast.
+    pub(super) const fn ejects(self) -> bool {
+        matches!(self, Self::GrpcRoundRobin | Self::GrpcLeastRequest)
     }
 
     /// The name of an instance's locality. gRPC follows weights only between localities, and compares open calls only

@@ -217,6 +217,8 @@ pub struct XdsCluster {
     pub lb_policy: i32,
     #[prost(message, optional, tag = "10")]
     pub circuit_breakers: Option<CircuitBreakers>,
+    #[prost(message, optional, tag = "19")]
+    pub outlier_detection: Option<OutlierDetection>,
     #[prost(message, optional, tag = "27")]
     pub common_lb_config: Option<CommonLbConfig>,
     #[prost(message, optional, tag = "30")]
@@ -226,6 +228,29 @@ pub struct XdsCluster {
     /// Replaces `lb_policy` in the clients that know it.
     #[prost(message, optional, tag = "41")]
     pub load_balancing_policy: Option<LoadBalancingPolicy>,
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+pub struct OutlierDetection {
+    #[prost(message, optional, tag = "2")]
+    pub interval: Option<XdsDuration>,
+    #[prost(message, optional, tag = "4")]
+    pub max_ejection_percent: Option<u32>,
+    #[prost(message, optional, tag = "6")]
+    pub enforcing_success_rate: Option<u32>,
+    #[prost(message, optional, tag = "17")]
+    pub enforcing_failure_percentage: Option<u32>,
+    #[prost(message, optional, tag = "19")]
+    pub failure_percentage_minimum_hosts: Option<u32>,
+    #[prost(message, optional, tag = "20")]
+    pub failure_percentage_request_volume: Option<u32>,
+}
+
+/// `google.protobuf.Duration`.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub struct XdsDuration {
+    #[prost(int64, tag = "1")]
+    pub seconds: i64,
 }
 
 /// A client takes the first policy that it supports.

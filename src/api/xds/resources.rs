@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use prost::Message as _;
 
-use super::balancer::XdsBalancer;
+use super::balancer::{OUTLIER_DETECTION, XdsBalancer};
 use super::messages::{
     AnyMessage, ApiListener, AssignmentPolicy, CircuitBreakers, CircuitThresholds, ClusterLoadAssignment,
     CommonLbConfig, ConfigSource, EdsClusterConfig, HttpConnectionManager, HttpFilter, HttpProtocolOptions, LbEndpoint,
@@ -18,7 +18,7 @@ use tidings_agent_base::catalog::changes::Topic;
 use tidings_agent_base::catalog::listing::listed;
 use tidings_agent_base::catalog::regions::{by_priority, region_of};
 use tidings_core::ledger::metadata::zone_of_instance;
-use tidings_core::records::{Host, InstanceStatus, check_name};
+use tidings_core::records::{Host, Instance, InstanceStatus, check_name};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
 
@@ -54,12 +54,19 @@ impl ResourceType {
         if self == Self::Cluster { service_names(reader) } else { Vec::new() }
     }
 
+    /// Whether a change of an instance can change such a resource.
+    pub(super) fn follows_instances(self, balancer: XdsBalancer) -> bool {
+        self == Self::Endpoints || (self == Self::Cluster && balancer.ejects())
+    }
+
     /// The changes of the view that can change the resource with this name.
-    pub(super) fn topic(self, name: &str) -> Option<Topic> {
+    pub(super) fn topic(self, name: &str, balancer: XdsBalancer) -> Option<Topic> {
         match self {
             Self::Routes if name == ALL_ROUTES => Some(Topic::ServiceNames),
-            Self::Endpoints => parse_name(name).map(|(service, _)| Topic::Service(service.into())),
-            Self::Cluster | Self::Listener | Self::Routes => None,
+            _ if self.follows_instances(balancer) => {
+                parse_name(name).map(|(service, _)| Topic::Service(service.into()))
+            }
+            _ => None,
         }
     }
 
@@ -67,13 +74,16 @@ impl ResourceType {
     ///
     /// A service without instances has resources too. A client that starts before its servers then calls them as soon
     /// as they register.
-    pub(super) fn source(self, name: &str, reader: &ViewReader) -> Option<ResourceSource> {
+    pub(super) fn source(self, name: &str, reader: &ViewReader, balancer: XdsBalancer) -> Option<ResourceSource> {
         if self == Self::Routes && name == ALL_ROUTES {
             return Some(ResourceSource::ServiceNames(service_names(reader)));
         }
         let (service, scope) = parse_name(name)?;
         Some(match self {
             Self::Endpoints => ResourceSource::Instances(by_priority(reader, &scope, service)),
+            Self::Cluster if balancer.ejects() && has_spare_endpoint(&by_priority(reader, &scope, service)) => {
+                ResourceSource::SpareEndpoint
+            }
             _ => ResourceSource::Name,
         })
     }
@@ -83,6 +93,9 @@ impl ResourceType {
             (_, ResourceSource::ServiceNames(names)) => all_routes(names).encode_to_vec(),
             (_, ResourceSource::Instances(regions)) => endpoints(name, regions, balancer).encode_to_vec(),
             (Self::Endpoints, _) => endpoints(name, &[], balancer).encode_to_vec(),
+            (Self::Cluster, ResourceSource::SpareEndpoint) => {
+                XdsCluster { outlier_detection: Some(OUTLIER_DETECTION), ..cluster(name, balancer) }.encode_to_vec()
+            }
             (Self::Cluster, _) => cluster(name, balancer).encode_to_vec(),
             (Self::Listener, _) => listener(name).encode_to_vec(),
             (Self::Routes, _) => {
@@ -99,6 +112,8 @@ impl ResourceType {
 pub(super) enum ResourceSource {
     /// Only its own name.
     Name,
+    /// Its name, and that the client may eject an instance.
+    SpareEndpoint,
     ServiceNames(Vec<Arc<str>>),
     /// The service in each region, by priority.
     Instances(Vec<Arc<Service>>),
@@ -107,7 +122,7 @@ pub(super) enum ResourceSource {
 impl ResourceSource {
     pub(super) fn is_same(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Name, Self::Name) => true,
+            (Self::Name, Self::Name) | (Self::SpareEndpoint, Self::SpareEndpoint) => true,
             (Self::ServiceNames(a), Self::ServiceNames(b)) => a == b,
             (Self::Instances(a), Self::Instances(b)) => a.iter().map(Arc::as_ptr).eq(b.iter().map(Arc::as_ptr)),
             _ => false,
@@ -186,6 +201,7 @@ fn cluster(name: &str, balancer: XdsBalancer) -> XdsCluster {
         eds_cluster_config: Some(EdsClusterConfig { eds_config: ADS }),
         lb_policy: balancer.lb_policy(),
         load_balancing_policy: balancer.load_balancing_policy(),
+        outlier_detection: None,
         circuit_breakers: Some(CircuitBreakers { thresholds }),
         upstream_connection_options: Some(UpstreamConnectionOptions { tcp_keepalive: Some(KEEPALIVE) }),
         // By default Envoy calls unhealthy instances too once they are more than half.
@@ -221,6 +237,25 @@ fn endpoints(name: &str, regions: &[Arc<Service>], balancer: XdsBalancer) -> Clu
     ClusterLoadAssignment { cluster_name: name.to_owned(), endpoints, policy }
 }
 
+/// Whether the region that gets the calls has two endpoints for them. gRPC would otherwise eject the last one, or keep
+/// it ejected after the others have left. It takes all instances back when its outlier detection ends.
+fn has_spare_endpoint(regions: &[Arc<Service>]) -> bool {
+    for service in regions {
+        let mut called = listed(service).filter(|one| one.gets_calls).filter_map(|one| endpoint_address(&one.instance));
+        if let Some(first) = called.next() {
+            return called.any(|other| other != first);
+        }
+    }
+    false
+}
+
+/// Clients reject all endpoints if one has a host name, no weight, or the address of another.
+fn endpoint_address(instance: &Instance) -> Option<SocketAddr> {
+    let Host::Ip(ip) = instance.address.host else { return None };
+    let port = instance.address.port;
+    (instance.weight != 0 && port != 0).then(|| SocketAddr::new(ip.to_canonical(), port))
+}
+
 /// The instances of one region by locality. `taken` has the addresses that are listed already.
 fn localities(
     service: &Arc<Service>,
@@ -231,11 +266,9 @@ fn localities(
     instances.sort_by_key(|one| !one.gets_calls);
     let mut zones = BTreeMap::<_, LocalityLbEndpoints>::new();
     for one in &instances {
-        // Clients reject all endpoints if one has a host name, no weight, or the address of another.
         let instance = &one.instance;
-        let Host::Ip(ip) = instance.address.host else { continue };
-        let addr = SocketAddr::new(ip.to_canonical(), instance.address.port);
-        if instance.weight == 0 || addr.port() == 0 || !taken.insert(addr) {
+        let Some(addr) = endpoint_address(instance) else { continue };
+        if !taken.insert(addr) {
             continue;
         }
         let zone = balancer.locality(zone_of_instance(instance, &one.member), instance.weight);

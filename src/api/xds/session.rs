@@ -79,7 +79,7 @@ impl XdsSession {
     pub(super) fn topics(&self) -> BTreeSet<Topic> {
         let mut topics = BTreeSet::new();
         for (kind, subscription) in &self.subscriptions {
-            topics.extend(subscription.names.iter().filter_map(|name| kind.topic(name)));
+            topics.extend(subscription.names.iter().filter_map(|name| kind.topic(name, self.balancer)));
             topics
                 .extend((*kind == ResourceType::Cluster && subscription.is_wildcard()).then_some(Topic::ServiceNames));
         }
@@ -179,9 +179,10 @@ impl XdsSubscription {
             return;
         };
         for service in services {
-            if kind == ResourceType::Endpoints {
+            if kind.follows_instances(self.balancer) {
                 self.due.extend(resources_of(&self.names, service).cloned());
-            } else if let Some(was_listed) = self.lists(kind, service) {
+            }
+            if let Some(was_listed) = self.lists(kind, service) {
                 self.is_all_due |= was_listed != is_listed_service(service, reader);
             }
         }
@@ -208,7 +209,7 @@ impl XdsSubscription {
             self.sent.retain(|name, _| due.contains(name));
         }
         for name in due {
-            let (source, sent) = (kind.source(&name, reader), self.sent.get(&name));
+            let (source, sent) = (kind.source(&name, reader, self.balancer), self.sent.get(&name));
             if source.as_ref().zip(sent.and_then(|sent| sent.source.as_ref())).is_some_and(|(a, b)| a.is_same(b)) {
                 continue;
             }

@@ -70,12 +70,36 @@ async fn only_a_client_that_asks_gets_least_request() {
     ] {
         let cluster: XdsCluster = web_for(&a.channel, ResourceType::Cluster, node.clone()).await.unwrap();
         assert_eq!((cluster.lb_policy, cluster.load_balancing_policy.is_some()), policies);
+        assert_eq!(cluster.outlier_detection.is_some(), node.user_agent_name == "gRPC Go");
         let assignment: ClusterLoadAssignment = web_for(&a.channel, ResourceType::Endpoints, node).await.unwrap();
         let found: Vec<_> = assignment.endpoints.iter().filter_map(|one| one.load_balancing_weight).collect();
         assert_eq!(found, weights);
     }
     let misspelt = node_with("envoy", "tidings_balancer", "least");
     assert_refused(web_for::<()>(&a.channel, ResourceType::Cluster, misspelt).await, "must be least_request or");
+}
+
+#[tokio::test]
+async fn a_grpc_client_may_eject_only_while_it_has_a_second_instance() {
+    let a = agent("a", &[]).await;
+    let web = |port| tidings::Instance::new("web", SocketAddr::from(([10, 0, 0, 1], port))).unwrap();
+    let _first = a.registry.register(web(1)).await.unwrap();
+    let request = DiscoveryRequest {
+        node: Some(node_with("gRPC Java", "", "")),
+        type_url: ResourceType::Cluster.url().into(),
+        resource_names: vec!["web".into()],
+        ..Default::default()
+    };
+    let requests = tokio_stream::once(request).chain(tokio_stream::pending());
+    let mut responses = a.stream::<_, DiscoveryResponse>(ADS, requests).await.unwrap();
+    let mut may_eject = async || {
+        XdsCluster::decode(&*next(&mut responses).await.resources[0].value).unwrap().outlier_detection.is_some()
+    };
+    assert!(!may_eject().await);
+    let second = a.registry.register(web(2)).await.unwrap();
+    assert!(may_eject().await);
+    drop(second);
+    assert!(!may_eject().await);
 }
 
 #[tokio::test]
