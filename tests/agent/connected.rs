@@ -19,11 +19,15 @@ fn registration(name: &str) -> Value {
 }
 
 fn connect(http: &str, name: &str, token: &str) -> BufReader<TcpStream> {
+    connect_at(ROUTE, http, name, token)
+}
+
+fn connect_at(route: &str, http: &str, name: &str, token: &str) -> BufReader<TcpStream> {
     let mut stream = TcpStream::connect(http).expect("it listens");
     stream.set_read_timeout(Some(PATIENCE)).expect("it can be set");
     let body = registration(name).to_string();
     let headers = format!("host: {http}\r\nauthorization: Bearer {token}\r\ncontent-length: {}", body.len());
-    write!(stream, "POST {ROUTE} HTTP/1.1\r\n{headers}\r\n\r\n{body}").expect("it is sent");
+    write!(stream, "POST {route} HTTP/1.1\r\n{headers}\r\n\r\n{body}").expect("it is sent");
     let mut response = BufReader::new(stream);
     line_with(&mut response, "event: registered");
     response
@@ -78,4 +82,19 @@ fn a_token_for_one_service_connects_only_that() {
     assert_eq!(request(&http, "POST", ROUTE, TOKEN, &registration("db")).expect("an answer").0, 403);
     drop(connect(&http, "web", TOKEN));
     a.find(|line| line.to_string().contains("critical"));
+}
+
+#[test]
+fn a_client_without_heartbeats_is_out_only_while_another_instance_passes() {
+    let (_a, http) = Process::agent("a", &["--service", "name=web,addr=:81,id=other"]);
+    let _silent = connect_at(&format!("{ROUTE}?heartbeat=true"), &http, "web", "");
+    let own = || get(&http, "/v2/registrations/web")["registration"].clone();
+    eventually("it is out", || own()["record"]["status"]["state"] == "critical");
+    shown(&http, &["deregister", "other"]);
+    eventually("the last instance gets calls", || gets_calls(&http, "web"));
+
+    let path = format!("/v2/checks/{}", own()["checks"][1]["id"].as_str().expect("an id"));
+    assert_eq!(own()["record"]["meta"]["tidings-stalled"], "true");
+    request(&http, "PUT", &path, "", &json!({ "status": "passing" })).expect("an answer");
+    assert_eq!(own()["record"]["meta"]["tidings-stalled"], Value::Null);
 }

@@ -60,7 +60,7 @@ pub(crate) struct CheckState {
     is_pending: bool,
 }
 
-/// The checked program accepts no connections.
+/// The checked program accepts no connections, or sends no heartbeats.
 #[derive(Clone, Copy, Debug)]
 struct ProgramStall {
     announced_at: Time,
@@ -236,9 +236,15 @@ impl CheckState {
     /// Makes a TTL check critical because no report arrived in time. Returns whether that is news.
     ///
     /// The expiry is no report, so the time of the last report stays. The check stays critical until the next report.
+    /// For a heartbeat check, the expiry is only a stall.
     pub(crate) fn expire(&mut self, now: Time, unix_ms: u64, output_revision: &mut u64) -> bool {
         let CheckKind::Ttl { ttl } = self.check.kind else { return false };
         self.expires = None;
+        self.set_output(format!("nothing was heard for {ttl:?}"), output_revision);
+        if self.check.finds_stalls {
+            self.stall = Some(self.stall.unwrap_or_else(|| ProgramStall::begin(self.level(), now)));
+            return true;
+        }
         // One expiry makes the check critical, however many failures in a row it needs otherwise.
         let has_changed = self.tracker.record_missing_report(now);
         self.tracker.record_result(now, Level::Critical);
@@ -247,7 +253,6 @@ impl CheckState {
         }
         let was_pending = std::mem::take(&mut self.is_pending);
         self.note_critical(now);
-        self.set_output(format!("nothing was heard for {ttl:?}"), output_revision);
         has_changed || was_pending
     }
 

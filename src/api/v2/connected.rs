@@ -19,6 +19,7 @@ use super::write::registration;
 use crate::state::HttpState;
 use tidings_agent_base::checks::{Check, CheckOutcome, Level};
 use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::query::QueryString;
 use tidings_agent_base::http::request_json::RequestJson;
 use tidings_agent_base::services::{ExistingInstance, Lease, LocalServiceError};
 
@@ -32,12 +33,15 @@ const REMOVED_AFTER: Duration = Duration::from_secs(30);
 
 pub(super) async fn register(
     State(http): State<Arc<HttpState>>,
+    query: QueryString,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    let definition = registration(said, None)?;
+    let mut definition = registration(said, None)?;
+    let has_heartbeat = query.flag("heartbeat")?;
     let place = EventStreamPlace::take(http.transport())?;
     // This exists first, because the client may go while the registration is saved.
     let mut connection = RegistrationStream::new(Arc::clone(&http));
+    definition.checks.extend(has_heartbeat.then(|| connection.heartbeat_check()));
     let local = http.services.register(definition.with_check(connection.check()), ExistingInstance::Replace).await?;
     connection.first_event =
         Some(event_text("registered", &OneRegistrationJson { registration: local_instance(&local) }));
@@ -65,6 +69,14 @@ impl RegistrationStream {
     fn check(&self) -> Check {
         let mut check = Check::ttl(RECONNECT_WITHIN).with_id(&self.check_id).with_name("connection");
         check.deregister_critical_after = Some(REMOVED_AFTER);
+        check.with_initial(Level::Passing)
+    }
+
+    /// The connection of a hung client stays open. But overload can silence all instances at once, so that is a stall.
+    fn heartbeat_check(&self) -> Check {
+        let id = format!("{}-heartbeat", self.check_id);
+        let mut check = Check::ttl(RECONNECT_WITHIN).with_id(&id).with_name("heartbeat");
+        check.finds_stalls = true;
         check.with_initial(Level::Passing)
     }
 }

@@ -67,6 +67,13 @@ pub(super) const FORCE_FORGET: Parameter = Parameter {
     schema: || json!({ "type": "boolean" }),
 };
 
+pub(super) const HEARTBEAT: Parameter = Parameter {
+    name: "heartbeat",
+    description: "Add a TTL check with the name `heartbeat`. After 10 s without a report, the instance gets calls only \
+        while no other one passes.",
+    schema: || json!({ "type": "boolean" }),
+};
+
 pub(super) const DC: Parameter = Parameter {
     name: "dc",
     description: "The region to search, if it is not this agent's own. Status 500 if its instances are not known.",

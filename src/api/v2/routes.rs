@@ -231,6 +231,7 @@ fn instance_writes() -> Vec<Operation> {
                  the instance was withdrawn or registered again. If the stream breaks without it, send the request \
                  again.",
             )
+            .with(&[HEARTBEAT])
             .takes::<RegistrationRequestJson>()
             .answers_raw(200, &["text/event-stream"], "A stream. A comment every 15 s keeps the connection open.")
             .fails(&[409, 500]),

@@ -230,6 +230,7 @@ impl AgentWrites {
                     if has_changed {
                         self.note_new_level(&id);
                     }
+                    self.watch_substitute(&id);
                 }
                 Some(None) => self.withdraw_overdue(&id),
                 // Another check has withdrawn its instance just now.

@@ -18,7 +18,7 @@ const SCAN_EVERY: Duration = Duration::from_millis(100);
 #[derive(Debug, Default)]
 pub(super) struct SubstituteWatch {
     checks: BTreeSet<Arc<str>>,
-    /// Those that the present scan has not reached. Each may read a whole service, so a turn stands in forly a few.
+    /// Those that the present scan has not reached. Each may read a whole service, so a turn takes only a few.
     due: BTreeSet<Arc<str>>,
     next_scan_at: Time,
 }

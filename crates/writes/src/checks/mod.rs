@@ -108,7 +108,8 @@ pub struct Check {
     #[doc(hidden)]
     pub is_of_own_program: bool,
     /// For that check on Linux, whether it also watches that the program accepts the connection. A run that finds the
-    /// program stalled ends with a warning, which is critical only while the instance has a substitute.
+    /// program stalled ends with a warning, which is critical only while the instance has a substitute. For a TTL
+    /// check, whether its expiry counts as such a stall.
     #[serde(skip)]
     #[doc(hidden)]
     pub finds_stalls: bool,
