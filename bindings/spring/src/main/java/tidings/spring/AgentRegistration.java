@@ -5,7 +5,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
@@ -14,13 +16,19 @@ import org.apache.commons.logging.LogFactory;
 final class AgentRegistration implements AutoCloseable {
     private static final Log LOG = LogFactory.getLog(AgentRegistration.class);
     private static final String DATA = "data: ";
+    private static final String ROUTE = "/v2/connected-registrations";
+    /** The agent takes the JVM for hung after ten seconds without one. */
+    private static final Duration HEARTBEAT_EVERY = Duration.ofSeconds(2);
 
     private final MemberClient member;
     private final Map<String, Object> fields;
     private final OwnStatus status;
     private final Retries retries;
     private volatile boolean isWanted = true;
+    private volatile boolean isClosed;
     private volatile InputStream connection = InputStream.nullInputStream();
+    /** Null while the agent expects no heartbeats. */
+    private volatile String heartbeatPath;
 
     AgentRegistration(MemberClient member, Map<String, Object> fields, OwnStatus status) {
         this.member = member;
@@ -28,6 +36,7 @@ final class AgentRegistration implements AutoCloseable {
         this.status = status;
         retries = new Retries("register " + fields.get("service"), member);
         Threads.daemon("registration", this::keepRegistered).start();
+        Threads.daemon("heartbeat", this::sendHeartbeats).start();
     }
 
     /** The present connection stays open. */
@@ -37,6 +46,7 @@ final class AgentRegistration implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        isClosed = true;
         stopReconnecting();
         connection.close();
     }
@@ -57,13 +67,15 @@ final class AgentRegistration implements AutoCloseable {
     private void holdUntilEnded() throws IOException {
         String stated = status.wanted();
         fields.put("own_status", stated);
-        connection = member.openStream("/v2/connected-registrations", fields);
+        connection = connect();
         try (BufferedReader events = new BufferedReader(new InputStreamReader(connection, StandardCharsets.UTF_8))) {
             // `close` may have run before there was this connection.
             if (!isWanted) {
                 return;
             }
-            String id = (String) MemberClient.field(waitFor("registered", events), "registration", "record", "id");
+            Object registration = MemberClient.field(waitFor("registered", events), "registration");
+            String id = (String) MemberClient.field(registration, "record", "id");
+            heartbeatPath = heartbeatPathOf(registration);
             retries.succeeded();
             LOG.info("tidings has registered " + id);
             status.registered(id, stated);
@@ -73,7 +85,45 @@ final class AgentRegistration implements AutoCloseable {
                 LOG.warn("An operator has removed " + id + " from tidings, or another process has taken that id;"
                         + " restart the application to register it again");
             }
+        } finally {
+            heartbeatPath = null;
         }
+    }
+
+    private InputStream connect() throws IOException {
+        try {
+            return member.openStream(ROUTE + "?heartbeat=true", fields);
+        } catch (MemberClient.StatusException refusal) {
+            if (refusal.status != 400) {
+                throw refusal;
+            }
+            // An agent of 0.1.5 refuses the parameter.
+            return member.openStream(ROUTE, fields);
+        }
+    }
+
+    private void sendHeartbeats() {
+        Retries heartbeatRetries = new Retries("send heartbeats", member);
+        while (Threads.sleep(HEARTBEAT_EVERY) && !isClosed) {
+            String path = heartbeatPath;
+            try {
+                if (path != null) {
+                    member.write("PUT", path, Map.of("status", "passing"), HEARTBEAT_EVERY);
+                    heartbeatRetries.succeeded();
+                }
+            } catch (IOException | RuntimeException error) {
+                heartbeatRetries.failed(error);
+            }
+        }
+    }
+
+    private static String heartbeatPathOf(Object registration) {
+        for (Object check : (List<?>) MemberClient.field(registration, "checks")) {
+            if ("heartbeat".equals(MemberClient.field(check, "name"))) {
+                return "/v2/checks/" + MemberClient.escape((String) MemberClient.field(check, "id"));
+            }
+        }
+        return null;
     }
 
     /** Returns the data of the next event with this name. */

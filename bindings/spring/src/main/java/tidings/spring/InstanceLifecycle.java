@@ -22,6 +22,7 @@ class InstanceLifecycle implements AutoCloseable {
     private final MemberClient member;
     private final IncomingRequests requests;
     private final OwnStatus status;
+    private final ActuatorHealth health;
     private volatile AgentRegistration registration;
 
     InstanceLifecycle(
@@ -31,6 +32,7 @@ class InstanceLifecycle implements AutoCloseable {
         this.member = member;
         this.requests = requests;
         status = new OwnStatus(member);
+        health = new ActuatorHealth(context, settings.health(), status::setHealthy);
         if (member.isUnderRun()) {
             adoptInstanceOfRun();
         }
@@ -54,7 +56,9 @@ class InstanceLifecycle implements AutoCloseable {
     @EventListener
     void followReadiness(AvailabilityChangeEvent<ReadinessState> event) {
         if (!(event.getSource() instanceof ApplicationContext source) || source == context) {
-            status.setReady(event.getState() == ReadinessState.ACCEPTING_TRAFFIC);
+            boolean isReady = event.getState() == ReadinessState.ACCEPTING_TRAFFIC;
+            status.setReady(isReady);
+            health.setReady(isReady);
         }
     }
 
@@ -66,6 +70,7 @@ class InstanceLifecycle implements AutoCloseable {
             return;
         }
         LOG.info("tidings drains the application");
+        health.setReady(false);
         requests.beginDrain();
         status.beginDrain();
         // A caller that asks an agent confirms nothing itself, and may have picked this instance just now.
@@ -80,6 +85,7 @@ class InstanceLifecycle implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
+        health.close();
         status.close();
         if (registration != null) {
             registration.close();

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 
-/** Keeps the status of the application's instance at the member equal to Spring's readiness, until the drain. */
+/** Keeps the status of the application's instance at the member equal to its readiness and health, until the drain. */
 final class OwnStatus implements AutoCloseable {
     private static final Log LOG = LogFactory.getLog(OwnStatus.class);
     /** Spring refuses traffic a moment before it closes. That is a drain, and must not show as a failure first. */
@@ -25,6 +25,7 @@ final class OwnStatus implements AutoCloseable {
             Executors.newSingleThreadScheduledExecutor(work -> Threads.daemon("status", work));
     private final AtomicBoolean isRetryPlanned = new AtomicBoolean();
     private volatile boolean isReady;
+    private volatile boolean isHealthy;
     private volatile boolean isDraining;
     /** Null while the application has no instance. */
     private String path;
@@ -39,7 +40,7 @@ final class OwnStatus implements AutoCloseable {
         if (isDraining) {
             return "draining";
         }
-        return isReady ? "passing" : "critical";
+        return isReady && isHealthy ? "passing" : "critical";
     }
 
     /** `status` is what the member has; null if that is not known. */
@@ -57,6 +58,13 @@ final class OwnStatus implements AutoCloseable {
     void setReady(boolean ready) {
         isReady = ready;
         later(this::send, ready ? Duration.ZERO : BEFORE_CRITICAL);
+    }
+
+    void setHealthy(boolean healthy) {
+        if (isHealthy != healthy) {
+            isHealthy = healthy;
+            later(this::send, healthy ? Duration.ZERO : BEFORE_CRITICAL);
+        }
     }
 
     synchronized boolean hasInstance() {

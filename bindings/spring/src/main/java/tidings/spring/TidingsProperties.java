@@ -18,6 +18,7 @@ record TidingsProperties(
         String httpTokenFile,
         String namespace,
         @DefaultValue("true") boolean register,
+        @DefaultValue("readiness") ActuatorHealth.Source health,
         @DefaultValue Instance instance) {
 
     boolean describesInstance() {

@@ -12,6 +12,8 @@ import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.loadbalancer.CompletionContext;
 import org.springframework.cloud.client.loadbalancer.DefaultRequest;
 import org.springframework.cloud.client.loadbalancer.DefaultResponse;
+import org.springframework.cloud.client.loadbalancer.ResponseData;
+import org.springframework.http.HttpStatusCode;
 
 class BalancerTest {
     private long now;
@@ -51,6 +53,18 @@ class BalancerTest {
         assertThat(calls.to(instance)).isEqualTo(2);
         now++;
         assertThat(calls.to(instance)).isZero();
+    }
+
+    @Test
+    void aServerErrorStaysCountedAndAClientErrorDoesNot() {
+        for (int status : List.of(200, 404, 429, 500, 503)) {
+            ServiceInstance instance = instance(status, 1);
+            begin(instance);
+            var response = new ResponseData(HttpStatusCode.valueOf(status), null, null, null);
+            calls.onComplete(new CompletionContext<>(
+                    CompletionContext.Status.SUCCESS, new DefaultRequest<>(), new DefaultResponse(instance), response));
+            assertThat(calls.to(instance)).isEqualTo(status < 500 ? 0 : 1);
+        }
     }
 
     private static ServiceInstance instance(int port, int weight) {

@@ -201,6 +201,11 @@ class StarterTest {
     }
 
     @Test
+    void theOverallHealthNeedsActuator() {
+        assertThatThrownBy(() -> start("--tidings.health=overall")).rootCause().hasMessageContaining("actuator");
+    }
+
+    @Test
     void aWrongAddressStopsTheStart() {
         assertThatThrownBy(() -> start("--tidings.http-addr=8500")).rootCause().hasMessageContaining("HOST:PORT");
     }
