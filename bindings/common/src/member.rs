@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use tidings::blocking::AsyncSource;
 use tidings::registry::{EventStream, LoopProbe, Status};
 use tidings::{Builder, Member, Registry};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use crate::arguments::{Arguments, Entries};
 use crate::choice::ChosenClients;
@@ -24,6 +24,8 @@ struct RunningMember {
     clients: ChosenClients,
     /// The watchdog's probes, until a task takes them to the event loop.
     probes: Mutex<Option<mpsc::UnboundedReceiver<LoopProbe>>>,
+    /// Whether the program has found a stall by other means. The probes then get no answer.
+    is_stalled: watch::Sender<bool>,
 }
 
 struct MemberEvents(EventStream);
@@ -43,6 +45,7 @@ pub(crate) fn start(arguments: &mut Arguments) -> Result<Task, Error> {
             environment,
             clients: ChosenClients::default(),
             probes: Mutex::new(Some(probes)),
+            is_stalled: watch::Sender::new(false),
         }))
     }))
 }
@@ -60,9 +63,12 @@ impl RunningMember {
     /// The loop that polls this task is watched. The task ends with the member.
     fn watch_loop(&self) -> Task {
         let probes = lock(&self.probes).take();
+        let mut is_stalled = self.is_stalled.subscribe();
         Task::new(async move {
             let Some(mut probes) = probes else { return Ok(()) };
             while let Some(probe) = probes.recv().await {
+                // This fails only if the member is gone.
+                let _ = is_stalled.wait_for(|is| !is).await;
                 probe.answer();
             }
             Ok(())
@@ -81,6 +87,7 @@ impl Methods for RunningMember {
             "events" => stream(MemberEvents(registry.events()), records::event).into(),
             "worker_variables" => Value::map(for_worker(registry, &self.given, &self.environment)),
             "watch_loop" => self.watch_loop().into(),
+            "set_stalled" => self.is_stalled.send_replace(arguments.take("is_stalled")?).into(),
             "register" => registration::register(registry, arguments)?,
             "server" => server::open(registry).into(),
             "service" => service::open(registry, &self.clients, arguments)?.into(),

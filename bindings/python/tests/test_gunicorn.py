@@ -24,6 +24,8 @@ member = tidings.Member().start()
 def app(environ, start):
     path = environ["PATH_INFO"]
     start("500 Sick" if path == "/health" and os.path.exists("sick") else "200 OK", [])
+    while os.path.exists("busy"):
+        time.sleep(0.1)
     time.sleep(0.5 if path == "/slow" else 0)
     yield b"begun"
     if path == "/stream":
@@ -87,6 +89,18 @@ class Gunicorn(WithMembers):
             return {one.name for one in self.a.members()} - before
 
         eventually("the new worker runs", has_booted)
+
+    def test_a_check_without_a_response_takes_the_instance_out_only_while_another_passes(self):
+        self.start()
+        busy = self.folder / "busy"
+        self.addCleanup(busy.unlink, missing_ok=True)
+        with self.a.register("web", 1):
+            busy.touch()
+            eventually("it is out", lambda: [one.port for one in healthy(self.a, "web")] == [1])
+        eventually("it gets calls", lambda: [one.member for one in healthy(self.a, "web")] == ["master"])
+        self.assertIn("tidings-stalled", healthy(self.a, "web")[0].meta)
+        busy.unlink()
+        eventually("it has recovered", lambda: "tidings-stalled" not in healthy(self.a, "web")[0].meta)
 
     def test_an_upgrade_takes_the_name_over(self):
         master = self.start("--pid", self.folder / "pid")

@@ -196,7 +196,7 @@ impl ProgramInstances {
             RuntimeProgress::Stalled => {
                 effects.stats.runtime_stalls += 1;
                 tracing::warn!(target: NODE_LOG, "the program's runtime is blocked: its instances become critical \
-                    where others can take their calls. Does a task block its thread?");
+                    where others can take their calls. Does a task block its thread, or is the program overloaded?");
             }
             RuntimeProgress::StallAnnounced => {}
             RuntimeProgress::Running => {

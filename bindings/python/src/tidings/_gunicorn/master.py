@@ -12,10 +12,10 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tidings._errors import InvalidError, StoppedError, TidingsError
-from tidings._gunicorn.check import HttpCheck
+from tidings._gunicorn.check import BadStatus, HttpCheck
 from tidings._gunicorn.worker import Workers
 from tidings._member import Member, Registration
-from tidings._process import logger
+from tidings._process import logger, process
 from tidings._threads import on_thread
 from tidings._types import InstanceFields
 from tidings._waiting import wait
@@ -27,8 +27,6 @@ _INTERIM_SETTINGS = "GUNICORN_TIDINGS_INTERIM"
 # How long the interim member stays beside the final one. Workers that are booting still join through it.
 _INTERIM_OVERLAP = 10.0
 _TAKEOVER_RETRY_EVERY = 10.0
-# gunicorn's default timeout, after which it kills a worker that still boots.
-_BOOT_TIME_MAX = 30.0
 # When gunicorn ends for an error, it may have no worker that could empty the listen queue.
 _FAILURE_DRAIN_TIMEOUT = 2.0
 
@@ -59,7 +57,7 @@ class Master:
         is_upgrade = arbiter.master_pid == os.getppid() != 0
         interim = json.loads(os.environ.pop(_INTERIM_SETTINGS, "null"))
         needs_interim = is_upgrade and interim and any(self._own_settings[name] for name in _EXCLUSIVE)
-        self._member = _start_member(interim if needs_interim else {})
+        self._member = _start_member(interim if needs_interim else {}, offer)
         self._interim: Member | None = None
         self._take_over_at = 0.0 if needs_interim else math.inf
         self._interim_leaves_at = math.inf
@@ -67,7 +65,6 @@ class Master:
         # In an upgrade, the old workers serve the port until the new ones are ready.
         self._is_serving = is_upgrade
         self._has_passed = is_upgrade
-        self._configured_at = time.monotonic()
         self._has_worker = False
         self._is_drained = False
         self._instance = self._register(self._member)
@@ -97,27 +94,34 @@ class Master:
         instance = Registration(wait(member._register_server(self._offer.service, self._bound, fields)))
         self._arbiter.log.info("tidings: %s has registered %s", member.name, instance.id)
         if self._is_serving:
-            self._add_check(instance)
+            self._add_check(member, instance)
         return instance
 
-    def _add_check(self, instance: Registration) -> None:
+    def _add_check(self, member: Member, instance: Registration) -> None:
         if (check := self._offer.check) is None:
             return
 
         def run() -> None:
             if self._workers.draining.is_set():
                 return
-            had_passed, self._has_passed = self._has_passed, False
+            is_stalled = False
             try:
                 check.run(self._offer.service, self._bound, has_tls=self._arbiter.cfg.is_ssl)
-            except OSError:
-                # While the workers of a reload boot, requests only wait in the listen queue.
-                if not (had_passed and time.monotonic() < self._configured_at + _BOOT_TIME_MAX):
+                self._has_passed = True
+            except BadStatus:
+                self._has_passed = False
+                raise
+            except OSError as error:
+                # The request waits in the listen queue while the workers are busy, or boot after a reload.
+                if not self._has_passed:
                     raise
-            self._has_passed = True
+                self._arbiter.log.warning("tidings: no worker has answered the check %s: %s", check.path, error)
+                is_stalled = True
+            finally:
+                member._native.call("set_stalled", is_stalled)
 
-        # The request's own timeout comes first.
-        instance.set_check(run, every=check.every, timeout=2 * check.timeout)
+        # The request's own timeouts come first: of the connection, the handshake and the response.
+        instance.set_check(run, every=check.every, timeout=4 * check.timeout)
 
     def _wait_for_worker(self) -> None:
         self._workers.wait_for_first()
@@ -130,7 +134,6 @@ class Master:
 
     def _configure(self) -> None:
         self._config = self._arbiter.cfg
-        self._configured_at = time.monotonic()
         self._config.set("post_worker_init", self._workers.post_worker_init(self._config.post_worker_init))
         self._pass_on_environment()
 
@@ -148,7 +151,7 @@ class Master:
         try:
             if self._has_worker and not self._is_serving:
                 self._is_serving = True
-                self._add_check(self._instance)
+                self._add_check(self._member, self._instance)
                 self._instance.update(status=self._offer.fields.get("status", "passing"))
             self._follow_address()
             if not self._arbiter.master_pid and self._take_over_at <= time.monotonic():
@@ -178,8 +181,9 @@ class Master:
     def _take_over(self) -> None:
         self._take_over_at = time.monotonic() + _TAKEOVER_RETRY_EVERY
         targets = f"{self._member.address} {self._own_settings['TIDINGS_JOIN']}"
+        settings = self._own_settings | {"TIDINGS_JOIN": targets}
         with contextlib.ExitStack() as on_failure:
-            member = on_failure.enter_context(_start_member(self._own_settings | {"TIDINGS_JOIN": targets}))
+            member = on_failure.enter_context(_start_member(settings, self._offer))
             self._instance = self._register(member)
             on_failure.pop_all()
         self._interim = self._member
@@ -220,8 +224,14 @@ class Master:
             self._workers.port_unused.set()
 
 
-def _start_member(variables: Mapping[str, str]) -> Member:
-    return Member(**{name.removeprefix("TIDINGS_").lower(): value for name, value in variables.items()}).start()
+def _start_member(variables: Mapping[str, str], offer: Offer) -> Member:
+    """Its watchdog takes the instance out while the check gets no response, but only if another instance passes."""
+    member = Member(**{name.removeprefix("TIDINGS_").lower(): value for name, value in variables.items()})
+    has_check = offer.check is not None
+    member._note_start(wait(process().begin_start(member._settings, has_event_loop=has_check)))
+    if has_check:
+        on_thread("gunicorn", wait, member._native.call("watch_loop"))
+    return member
 
 
 def _first_tcp_address(arbiter: Any) -> tuple[str, int]:
