@@ -109,7 +109,7 @@ pub(super) async fn warn_of_rest(api: &AgentClient, has_begun: bool) {
         }
         // The change is made, so this is no reason to fail.
         Err(failure) => {
-            print_to_stderr(&format!("warning: cannot list the other instances of this machine: {failure}\n"))
+            print_to_stderr(&format!("warning: cannot list the other instances of this machine: {failure}\n"));
         }
     }
 }
