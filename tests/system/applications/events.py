@@ -1,7 +1,6 @@
 """The events of a play, in their order, and how a consumer's calls show that it knows of each."""
 
 import contextlib
-import dataclasses
 import itertools
 import signal
 import time
@@ -17,9 +16,6 @@ from stage import Stage
 # With two instances and a random choice, so many calls in a row miss one of them once in 10^12 times.
 STREAK = 40
 FIRST_PORT, PORT_STEP = 20010, 10
-HANG_S = 30
-# No consumer waits longer for an answer.
-CALL_TIMEOUT_S = 3
 
 # Gets the calls since an event. Returns the time from which they show the new state, or None if they do not yet.
 Sign = Callable[[list[Call]], float | None]
@@ -51,8 +47,6 @@ class Play:
         self.restart("bare-a", self.stage.a, False, fourth)
         self.new_consumer(fourth)
         self.bare_consumer_agent()
-        if self.row.round_robin:
-            self.hang(dataclasses.replace(self.row, env=self.row.round_robin))
 
     def start(self) -> Provider:
         provider = self.provider()
@@ -126,22 +120,6 @@ class Play:
         with contextlib.suppress(NoEquivalent):
             self.registry.restart(self.stage.b, keeps_data=False)
             self.add_provider("bare-b")
-
-    def hang(self, with_round_robin: Row) -> None:
-        """One of five providers stops answering, while its process and its port seem well."""
-        running = [provider for provider in self.providers if provider.process.poll() is None]
-        running += [self.provider() for _ in range(5 - len(running))]
-        host = self.stage.a
-        control = Consumer(self.stage, with_round_robin, self.registry.address(host), host, "round-robin")
-        consumers = {"own": self.consumer, "round-robin": control}
-        for one in consumers.values():
-            one.process.wait_until("all answer", lambda one=one: serves(*running)(one.calls()), self.row.limit_s)
-        begin_s = time.time()
-        (running[0].home / "hang").touch()
-        self.hold(HANG_S + CALL_TIMEOUT_S + 1)
-        for name, one in consumers.items():
-            calls = [call for call in one.calls(begin_s) if call.start_s < begin_s + HANG_S]
-            self.result.hang[name] = (sum(call.port is None for call in calls), len(calls))
 
     def provider(self) -> Provider:
         self.providers.append(Provider(self.stage, self.row, self.registry.address(self.stage.a), next(self.ports)))

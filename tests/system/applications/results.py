@@ -40,8 +40,6 @@ class Result:
     events: dict[str, Outcome] = field(default_factory=dict)
     # The errors that the provider or the consumer, whichever has more, has logged before the first event.
     start_errors: list[str] = field(default_factory=list)
-    # The failed calls and all calls during a hang, with the row's "own" balancer and with "round-robin".
-    hang: dict[str, tuple[int, int]] = field(default_factory=dict)
     # Why the play has not reached its end.
     abort: str | None = None
 

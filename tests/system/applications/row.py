@@ -50,9 +50,6 @@ class Row:
     lost_max: Mapping[str, int] = field(default_factory=dict)
     # Whether each application is started with `tidings run`.
     is_under_run: bool = False
-    # The variables that make a consumer use round robin. With them, the play ends with a provider that hangs because
-    # its folder has the file `hang`.
-    round_robin: Mapping[str, str] | None = None
 
 
 def all_rows() -> dict[str, Row]:

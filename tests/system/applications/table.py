@@ -15,15 +15,12 @@ COLUMNS = [event for event in EVENTS if event not in ("start", "third")]
 
 def table(rows: Iterable[Row]) -> str:
     lines = [["application", "registry", *(EVENTS[event] for event in COLUMNS)], ["---"] * (len(COLUMNS) + 2)]
-    hangs = [["one of five hangs", "failed calls", "with round robin"], ["---"] * 3]
     for row in rows:
         if ours := Result.load(row.name, "tidings"):
             lines.append([f"`{row.name}`", "tidings", *cells(ours)])
         if ours and row.original and (original := Result.load(row.name, "original")):
             lines.append(["", row.original.title, *cells(original)])
-        if ours and ours.hang:
-            hangs.append([f"`{row.name}`", *(f"{failed} of {calls}" for failed, calls in ours.hang.values())])
-    return markdown(lines) + (f"\n{markdown(hangs)}" if len(hangs) > 2 else "")
+    return markdown(lines)
 
 
 def markdown(lines: list[list[str]]) -> str:

@@ -23,14 +23,7 @@ def faults(row: Row) -> list[str]:
     for event, outcome in ours.events.items():
         fault = event_fault(row, event, outcome, original)
         found += [f"{EVENTS[event]}: {fault}"] if fault else []
-    if ours.hang and not is_hang_avoided(ours):
-        found.append(f"a hang loses more than half of what round robin does: {ours.hang}")
     return found
-
-
-def is_hang_avoided(result: Result) -> bool:
-    lost_by_round_robin = result.hang["round-robin"][0]
-    return lost_by_round_robin > 0 and result.hang["own"][0] <= lost_by_round_robin / 2
 
 
 def event_fault(row: Row, event: str, ours: Outcome, control: Result) -> str | None:

@@ -36,6 +36,8 @@ BEHAVIOUR = [
     Step("languages", "services in Rust, Python and Node.js call each other through faults", 10, runs_alone=True),
     Step("caches", "caches without a TTL serve nothing stale through ten minutes of faults", 15),
     Step("rollouts", "rolling deployments of the usual servers lose no request", 10, "npm javac mvn"),
+    Step("faults", "each client avoids a broken instance, and survives overload", 10, "npm javac mvn go"),
+    Step("own-health", "the health that the starter and gunicorn publish", 10, "npm javac mvn"),
     Step("runtimes", "the packages on each version, and under uWSGI, Celery, gevent and Jest", 15, "npm cc openssl"),
     Step("guides", "the commands of the guides, with systemd and Podman", 15, runs_alone=True),
     Step("machines", "deployments and reboots under systemd", 10, "systemd-nspawn sudo", runs_alone=True),

@@ -203,5 +203,32 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>callers</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.springframework.cloud</groupId>
+          <artifactId>spring-cloud-starter-openfeign</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>tidings</groupId>
+          <artifactId>${starter}</artifactId>
+          <version>${tidings}</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>secured</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>spring-boot-starter-actuator</artifactId>
+        </dependency>
+        <dependency>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>spring-boot-starter-security</artifactId>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>

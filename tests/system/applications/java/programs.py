@@ -30,7 +30,9 @@ PARTS = {
     "Nacos": ["demo/Calls.java"],
     "Payments": ["demo/Calls.java"],
     "EurekaServer": [],
-    "Starter": ["demo/Calls.java", "demo/RoundRobin.java"],
+    "Starter": ["demo/Calls.java"],
+    "SpringCallers": ["demo/Calls.java"],
+    "Secured": [],
     "Deployed": [],
     "Xds": ["demo/Calls.java"],
 }
@@ -106,13 +108,14 @@ def install_starters() -> None:
     stamp.write_text(digest)
 
 
-def with_starter(main: str, boot: int) -> Program:
+def with_starter(main: str, boot: int, profiles: str = "starter") -> Program:
     versions = {
-        "boot": {3: LINE_4, 4: LINE_5}[boot]["boot"],
+        **{3: LINE_4, 4: LINE_5}[boot],
         "starter": f"tidings-spring-boot{boot}-starter",
         "tidings": ElementTree.parse(STARTERS).findtext("{*}version", ""),
     }
-    return Program(f"{main.lower()}-boot{boot}", main, "starter", versions)
+    return Program(f"{main.lower()}-boot{boot}", main, profiles, versions)
 
 
+GRPC_JAVA = Program("grpc-java", "Xds", "grpc", {"grpc": "1.85.1"})
 EUREKA_SERVER = Program("eureka-server", "EurekaServer", "spring,eureka-server", LINE_4)

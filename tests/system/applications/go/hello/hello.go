@@ -3,20 +3,15 @@ package hello
 
 import (
 	"context"
-	"os"
 	"strconv"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// Register adds the service to a server. It answers no call in time once its folder has the file `hang`.
+// Register adds the service to a server.
 func Register(server grpc.ServiceRegistrar, port int) {
 	answer := func(any, context.Context, func(any) error, grpc.UnaryServerInterceptor) (any, error) {
-		if _, err := os.Stat("hang"); err == nil {
-			time.Sleep(time.Minute)
-		}
 		return wrapperspb.String(strconv.Itoa(port)), nil
 	}
 	methods := []grpc.MethodDesc{{MethodName: "Port", Handler: answer}}

@@ -1,12 +1,10 @@
 package demo;
 
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 
 /** The loop of every consumer. */
 final class Calls {
@@ -27,11 +25,23 @@ final class Calls {
         atFixedRate(() -> threads.execute(() -> report(call)));
     }
 
-    /** A provider answers no call in time once its folder has the file `hang`. */
-    static void hangIfAsked() {
-        if (Files.exists(Path.of("hang"))) {
-            new CompletableFuture<>().completeOnTimeout(null, 1, TimeUnit.MINUTES).join();
-        }
+    /** A call to the service with this name. It throws unless it has succeeded. */
+    interface ByName {
+        void call(String service) throws Exception;
+    }
+
+    /** Makes the calls that standard input asks for, as tests/system/faults/trial.py describes. */
+    static void onRequest(ByName client) {
+        ExecutorService threads = Executors.newCachedThreadPool();
+        System.out.println("ready");
+        new BufferedReader(new InputStreamReader(System.in)).lines().forEach(line -> threads.execute(() -> {
+            try {
+                client.call(line.split(" ")[0]);
+                System.out.println("done " + line + " ok");
+            } catch (Exception error) {
+                System.out.println("done " + line + " failed");
+            }
+        }));
     }
 
     private static void atFixedRate(Runnable work) throws InterruptedException {

@@ -5,7 +5,6 @@ import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.cloud.client.loadbalancer.LoadBalanced;
-import org.springframework.cloud.loadbalancer.annotation.LoadBalancerClients;
 import org.springframework.context.annotation.Bean;
 import org.springframework.http.client.SimpleClientHttpRequestFactory;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -15,14 +14,12 @@ import org.springframework.web.client.RestClient;
 /** Spring Boot with the starter of tidings. It gets only its name and its port. */
 @SpringBootApplication
 @RestController
-@LoadBalancerClients(defaultConfiguration = RoundRobin.class)
 public class Starter {
     @Value("${server.port}")
     String port;
 
     @GetMapping(path = "/", produces = "text/plain")
     String hello() {
-        Calls.hangIfAsked();
         return port;
     }
 

@@ -13,6 +13,7 @@ import io.grpc.protobuf.ProtoUtils;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.ServerCalls;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /** A gRPC service and its caller. Both run under `tidings run`, and have no code for a registry. */
@@ -26,6 +27,8 @@ public class Xds {
     public static void main(String[] args) throws Exception {
         if (args[0].equals("provider")) {
             provide(args[2]);
+        } else if (args[0].equals("on-request")) {
+            callOnRequest();
         } else {
             consume();
         }
@@ -34,7 +37,6 @@ public class Xds {
     private static void provide(String port) throws Exception {
         var hello = ServerServiceDefinition.builder("Hello");
         hello.addMethod(PORT, ServerCalls.asyncUnaryCall((request, answer) -> {
-            Calls.hangIfAsked();
             answer.onNext(StringValue.of(port));
             answer.onCompleted();
         }));
@@ -47,6 +49,16 @@ public class Xds {
         }));
         server.awaitTermination();
         terminated.complete(null);
+    }
+
+    private static void callOnRequest() {
+        var channels = new ConcurrentHashMap<String, ManagedChannel>();
+        Calls.onRequest(service -> {
+            ManagedChannel channel = channels.computeIfAbsent("xds:///" + service,
+                    target -> Grpc.newChannelBuilder(target, InsecureChannelCredentials.create()).build());
+            CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(2, TimeUnit.SECONDS);
+            ClientCalls.blockingUnaryCall(channel, PORT, options, StringValue.of(""));
+        });
     }
 
     private static void consume() throws InterruptedException {
