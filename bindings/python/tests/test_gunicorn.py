@@ -5,10 +5,12 @@ import os
 import signal
 import socket
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import httpx
+import tidings.gunicorn
 import tidings.httpx
 from support import PATIENCE, WithMembers, eventually, healthy
 
@@ -99,8 +101,17 @@ class Gunicorn(WithMembers):
             eventually("it is out", lambda: [one.port for one in healthy(self.a, "web")] == [1])
         eventually("it gets calls", lambda: [one.member for one in healthy(self.a, "web")] == ["master"])
         self.assertIn("tidings-stalled", healthy(self.a, "web")[0].meta)
+        # Several requests of the check time out.
+        time.sleep(5)
         busy.unlink()
         eventually("it has recovered", lambda: "tidings-stalled" not in healthy(self.a, "web")[0].meta)
+        (self.folder / "sick").touch()
+        eventually("it is critical", lambda: not healthy(self.a, "web"))
+
+    def test_bad_times_of_the_check_are_refused_in_the_configuration(self):
+        for name, value in ("check_every", -1), ("check_timeout", 0), ("check_timeout", "5s"):
+            with self.assertRaisesRegex(tidings.InvalidError, f"{name} must be a number of seconds above 0"):
+                tidings.gunicorn.registering("web", check="/", **{name: value})
 
     def test_an_upgrade_takes_the_name_over(self):
         master = self.start("--pid", self.folder / "pid")

@@ -96,4 +96,5 @@ def test_calls_stay_spread_over_gunicorns_that_are_overloaded_together(python, m
             load = max(counts.values()) * len(ports) / counts.total()
             print(f"at {rate} calls a second, an instance gets {load:.2f} times its share")
             assert load <= 2
-    until("all get calls again", lambda: called_ports(agent) == ports)
+    until("no instance is in doubt", lambda: "tidings-stalled" not in str(agent.call("/v2/services/web")))
+    assert called_ports(agent) == ports

@@ -27,7 +27,7 @@ def registering(
     A worker that calls other services starts a member of its own after the fork, which joins that of the master.
 
     `check` is a path such as `"/health"`. The instance is critical unless a GET of it has a status from 200 to 299.
-    If a check that has passed gets no response, as under overload, the instance is out only while another one passes.
+    If a passing instance gives no response, as under overload, it is out only while another one passes.
     """
     if not isinstance(service, str):
         raise TypeError(f'pass the name of the service, as in registering("payments"), not {type(service).__name__}')

@@ -25,6 +25,9 @@ class HttpCheck:
     def __post_init__(self) -> None:
         if not isinstance(self.path, str) or not re.fullmatch("/[!-~]*", self.path):
             raise InvalidError(f'check must be the path of a URL, such as "/health", not {self.path!r}')
+        for name, seconds in ("check_every", self.every), ("check_timeout", self.timeout):
+            if not isinstance(seconds, int | float) or not seconds > 0:
+                raise InvalidError(f"{name} must be a number of seconds above 0, not {seconds!r}")
 
     def run(self, service: str, bound: tuple[str, int], *, has_tls: bool) -> None:
         """The request has the `Host` of a call by name.

@@ -64,7 +64,7 @@ class Master:
         self._worker_environment = self._member.worker_environment()
         # In an upgrade, the old workers serve the port until the new ones are ready.
         self._is_serving = is_upgrade
-        self._has_passed = is_upgrade
+        self._has_bad_status = False
         self._has_worker = False
         self._is_drained = False
         self._instance = self._register(self._member)
@@ -102,26 +102,32 @@ class Master:
             return
 
         def run() -> None:
-            if self._workers.draining.is_set():
-                return
-            is_stalled = False
+            # The member's timeout stands still during a stall, so one run lasts until a worker answers.
             try:
-                check.run(self._offer.service, self._bound, has_tls=self._arbiter.cfg.is_ssl)
-                self._has_passed = True
-            except BadStatus:
-                self._has_passed = False
-                raise
-            except OSError as error:
-                # The request waits in the listen queue while the workers are busy, or boot after a reload.
-                if not self._has_passed:
-                    raise
-                self._arbiter.log.warning("tidings: no worker has answered the check %s: %s", check.path, error)
-                is_stalled = True
+                while member.is_running and not self._workers.draining.is_set() and not self._is_answered(check):
+                    member._native.call("set_stalled", True)
+                    time.sleep(check.every)
             finally:
-                member._native.call("set_stalled", is_stalled)
+                member._native.call("set_stalled", False)
 
         # The request's own timeouts come first: of the connection, the handshake and the response.
         instance.set_check(run, every=check.every, timeout=4 * check.timeout)
+
+    def _is_answered(self, check: HttpCheck) -> bool:
+        """Raises if the check fails. Without a response, it fails only if the last response had a bad status."""
+        try:
+            check.run(self._offer.service, self._bound, has_tls=self._arbiter.cfg.is_ssl)
+        except BadStatus:
+            self._has_bad_status = True
+            raise
+        except OSError as error:
+            if self._has_bad_status:
+                raise
+            # The request waits in the listen queue while the workers are busy, or boot after a reload.
+            self._arbiter.log.warning("tidings: no worker has answered the check %s: %s", check.path, error)
+            return False
+        self._has_bad_status = False
+        return True
 
     def _wait_for_worker(self) -> None:
         self._workers.wait_for_first()
