@@ -1,4 +1,4 @@
-//! The programs whose checks an agent runs, and the model of which saved instances may get calls after a start.
+//! Simulates programs with health checks. A model says which saved instances may get calls after an agent starts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
