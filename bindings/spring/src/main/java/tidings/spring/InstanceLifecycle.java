@@ -16,6 +16,8 @@ import org.springframework.core.annotation.Order;
 /** Registers, publishes the readiness and drains, as Spring's events come. Child contexts send such events too. */
 class InstanceLifecycle implements AutoCloseable {
     private static final Log LOG = LogFactory.getLog(InstanceLifecycle.class);
+    /** `@EnableDiscoveryClient(autoRegister = false)` sets it too. */
+    private static final String AUTO_REGISTRATION = "spring.cloud.service-registry.auto-registration.enabled";
 
     private final ApplicationContext context;
     private final TidingsProperties settings;
@@ -47,7 +49,7 @@ class InstanceLifecycle implements AutoCloseable {
             LOG.warn("The starter of another registry is present beside that of tidings (" + other + "), so the"
                     + " application may be registered twice; remove it, or set tidings.enabled=false");
         }
-        if (!member.isUnderRun() && settings.register()) {
+        if (!member.isUnderRun() && wantsRegistration()) {
             InstanceFields.of(settings, context.getEnvironment())
                     .ifPresent(fields -> registration = new AgentRegistration(member, fields, status));
         }
@@ -92,6 +94,10 @@ class InstanceLifecycle implements AutoCloseable {
         }
     }
 
+    private boolean wantsRegistration() {
+        return settings.register() && context.getEnvironment().getProperty(AUTO_REGISTRATION, Boolean.class, true);
+    }
+
     /** This precedes the opening of the port, which would make the instance healthy before the application is ready. */
     private void adoptInstanceOfRun() {
         String id = context.getEnvironment().getProperty("TIDINGS_INSTANCE_ID");
@@ -100,9 +106,10 @@ class InstanceLifecycle implements AutoCloseable {
             return;
         }
         status.registered(id, null);
-        if (settings.describesInstance()) {
-            LOG.warn("tidings.register, tidings.namespace and tidings.instance do not change " + id + "; state its"
-                    + " fields on the command line, such as `tidings run name=web,addr=:8080,namespace=test`");
+        if (!wantsRegistration() || settings.describesInstance()) {
+            LOG.warn("tidings.register, " + AUTO_REGISTRATION + ", tidings.namespace and tidings.instance do not"
+                    + " change " + id + "; state its fields on the command line, such as"
+                    + " `tidings run name=web,addr=:8080,namespace=test`");
         }
     }
 }

@@ -8,10 +8,13 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Executors;
+import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.TrustManager;
 import org.springframework.boot.json.JsonParser;
 import org.springframework.boot.json.JsonParserFactory;
 import org.springframework.boot.json.JsonWriter;
@@ -23,11 +26,7 @@ final class MemberClient {
     static final Duration TIMEOUT = Duration.ofSeconds(5);
     private static final JsonParser JSON = JsonParserFactory.getJsonParser();
 
-    private final HttpClient http = HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .proxy(HttpClient.Builder.NO_PROXY)
-            .executor(Executors.newCachedThreadPool(work -> Threads.daemon("http", work)))
-            .build();
+    private final HttpClient http;
     private final URI address;
     private final TidingsProperties settings;
     private final String tokenOfRun;
@@ -39,6 +38,12 @@ final class MemberClient {
         isUnderRun = StringUtils.hasText(ofRun);
         address = parseAddress(isUnderRun ? ofRun : settings.httpAddr().strip());
         tokenOfRun = environment.getProperty("TIDINGS_INSTANCE_TOKEN", "");
+        http = HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_1_1)
+                .proxy(HttpClient.Builder.NO_PROXY)
+                .sslContext(tlsFor(address))
+                .executor(Executors.newCachedThreadPool(work -> Threads.daemon("http", work)))
+                .build();
         // A token that cannot be read stops the start.
         token();
     }
@@ -146,6 +151,20 @@ final class MemberClient {
 
     private String token() throws IOException {
         return isUnderRun ? tokenOfRun : settings.agentToken();
+    }
+
+    /** The JVM reads javax.net.ssl.* once, for its default context. The application may not have set them yet. */
+    private static SSLContext tlsFor(URI address) throws IOException {
+        try {
+            if (address.getScheme().equals("https")) {
+                return SSLContext.getDefault();
+            }
+            SSLContext unused = SSLContext.getInstance("TLS");
+            unused.init(null, new TrustManager[0], null);
+            return unused;
+        } catch (GeneralSecurityException error) {
+            throw new IOException(error);
+        }
     }
 
     private static URI parseAddress(String text) {

@@ -11,6 +11,7 @@ import org.springframework.cloud.loadbalancer.annotation.LoadBalancerClients;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.core.env.Environment;
 import org.springframework.web.server.WebFilter;
@@ -20,6 +21,7 @@ import org.springframework.web.server.WebFilter;
 @ConditionalOnDiscoveryEnabled
 @ConditionalOnProperty(name = "tidings.enabled", matchIfMissing = true)
 @EnableConfigurationProperties(TidingsProperties.class)
+@Import(TidingsDefaults.class)
 @LoadBalancerClients(defaultConfiguration = BalancerConfiguration.class)
 public class TidingsAutoConfiguration {
     @Bean
@@ -28,8 +30,9 @@ public class TidingsAutoConfiguration {
     }
 
     @Bean
-    TidingsDiscoveryClient tidingsDiscoveryClient(MemberClient member, TidingsProperties settings) {
-        return new TidingsDiscoveryClient(member, settings.namespace());
+    TidingsDiscoveryClient tidingsDiscoveryClient(
+            ApplicationContext context, MemberClient member, TidingsProperties settings) {
+        return new TidingsDiscoveryClient(member, settings.namespace(), context);
     }
 
     @Bean

@@ -5,27 +5,30 @@ import org.springframework.boot.SpringBootVersion;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.context.ApplicationContextInitializer;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.core.env.MapPropertySource;
 
-/** What must happen before Spring reads its auto-configurations. */
+/** Checks the versions before Spring reads its auto-configurations. */
 class TidingsInitializer implements ApplicationContextInitializer<ConfigurableApplicationContext> {
-    private static final Map<String, Object> DEFAULTS = Map.of(
-            // This also covers the suppliers that an application builds itself.
-            "spring.cloud.loadbalancer.cache.enabled", "false",
-            // The application works without its agent, so its health must not depend on that.
-            "spring.cloud.discovery.client.health-indicator.enabled", "false");
+    /** The starter needs Boot's JsonWriter and Spring's @Fallback, which came with Boot 3.4. */
+    private static final String TOO_OLD = "([12]|3[.][0-3])[.].*";
     /** The major version of Spring Cloud Commons for each of Boot. */
     private static final Map<String, String> CLOUD_OF_BOOT = Map.of("3", "4", "4", "5");
 
     @Override
     public void initialize(ConfigurableApplicationContext context) {
+        if (context.getEnvironment().getProperty("tidings.enabled", Boolean.class, true)) {
+            checkBoot(SpringBootVersion.getVersion());
+        }
         Package cloud = ServiceInstance.class.getPackage();
         // In a shaded jar, the manifest is that of the application.
         if ("Spring Cloud Commons".equals(cloud.getImplementationTitle())) {
             checkVersions(SpringBootVersion.getVersion(), cloud.getImplementationVersion());
         }
-        if (context.getEnvironment().getProperty("tidings.enabled", Boolean.class, true)) {
-            context.getEnvironment().getPropertySources().addLast(new MapPropertySource("tidingsDefaults", DEFAULTS));
+    }
+
+    static void checkBoot(String boot) {
+        if (String.valueOf(boot).matches(TOO_OLD)) {
+            throw new IllegalStateException("the starter of tidings needs Spring Boot 3.4 or newer, not " + boot
+                    + "; upgrade Boot, or replace the starter with Spring Cloud Consul, which the agent also serves");
         }
     }
 

@@ -23,7 +23,7 @@ record TidingsProperties(
 
     boolean describesInstance() {
         Instance unset = new Instance(null, null, null, null, null, null, instance.drainDelay());
-        return !register || StringUtils.hasText(namespace) || !instance.equals(unset);
+        return StringUtils.hasText(namespace) || !instance.equals(unset);
     }
 
     /** Empty if there is none. The file is read each time, so that the token can be replaced. */

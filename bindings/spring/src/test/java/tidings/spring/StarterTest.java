@@ -2,6 +2,9 @@ package tidings.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.mockito.Mockito.CALLS_REAL_METHODS;
+import static org.mockito.Mockito.mockStatic;
+import static org.mockito.Mockito.never;
 
 import java.io.IOException;
 import java.net.URI;
@@ -10,6 +13,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
+import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -18,14 +23,19 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.ApplicationRunner;
 import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.discovery.DiscoveryClient;
+import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
+import org.springframework.cloud.client.discovery.event.HeartbeatEvent;
+import org.springframework.cloud.client.discovery.event.HeartbeatMonitor;
 import org.springframework.cloud.client.loadbalancer.LoadBalanced;
 import org.springframework.cloud.client.serviceregistry.ServiceRegistry;
 import org.springframework.cloud.loadbalancer.core.ServiceInstanceListSupplier;
@@ -34,6 +44,7 @@ import org.springframework.cloud.openfeign.EnableFeignClients;
 import org.springframework.cloud.openfeign.FeignClient;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.PropertySource;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestClient;
@@ -80,6 +91,9 @@ class StarterTest {
             return org.mockito.Mockito.mock(ServiceRegistry.class);
         }
     }
+
+    @PropertySource("file:../src/test/own.properties")
+    static class WithOwnProperties {}
 
     @AfterEach
     void stop() {
@@ -142,11 +156,63 @@ class StarterTest {
         agent.command("register", "name=hello,addr=[::1]:80");
         start("--spring.main.web-application-type=none");
         Agent.eventually(() -> instances().get(0).getUri().equals(URI.create("http://[::1]:80")));
+        DiscoveryClient discovery = context.getBean(DiscoveryClient.class);
+        assertThat(discovery.getServices()).containsOnly("hello");
         agent.kill();
         agent.start();
         Agent.eventually(() -> log.toString().contains("can update the instances of hello again"));
+        Agent.eventually(() -> log.toString().contains("can update the list of services again"));
         assertThat(instances()).hasSize(1);
-        Agent.eventually(() -> instances().isEmpty());
+        assertThat(discovery.getServices()).containsOnly("hello");
+        Agent.eventually(() -> instances().isEmpty() && discovery.getServices().isEmpty());
+    }
+
+    /** Like Gateway's locator, this reads the routes again at each new heartbeat. */
+    @Test
+    void aLocatorLearnsOfANewServiceAndOfItsFirstHealthyInstance() throws IOException {
+        agent.start();
+        start("--spring.main.web-application-type=none");
+        ReactiveDiscoveryClient discovery = context.getBean(ReactiveDiscoveryClient.class);
+        var locator = discovery.getServices().collectMap(name -> name, name -> !instances().isEmpty());
+        var routes = new AtomicReference<>(locator.block());
+        HeartbeatMonitor monitor = new HeartbeatMonitor();
+        context.addApplicationListener(event -> {
+            if (event instanceof HeartbeatEvent heartbeat && monitor.update(heartbeat.getValue())) {
+                routes.set(locator.block());
+            }
+        });
+        agent.command("register", "name=hello,addr=127.0.0.1:80,id=late,weight=0");
+        Agent.eventually(() -> routes.get().equals(Map.of("hello", false)));
+        agent.command("weight", "late", "1");
+        Agent.eventually(() -> routes.get().equals(Map.of("hello", true)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"tidings.register", "spring.cloud.service-registry.auto-registration.enabled"})
+    void eitherSwitchPreventsTheRegistration(String property) {
+        start("--spring.main.web-application-type=none", "--tidings.instance.port=80", "--" + property + "=false");
+        assertThat(context.getBean(InstanceLifecycle.class)).extracting("registration").isNull();
+    }
+
+    @Test
+    void itsDefaultsApplyOnlyWhileItIsOnAndYieldToTheApplication() {
+        var on = new ApplicationContextRunner()
+                .withInitializer(new TidingsInitializer())
+                .withConfiguration(AutoConfigurations.of(TidingsAutoConfiguration.class));
+        assertCacheIs("false", on);
+        assertCacheIs("true", on.withUserConfiguration(WithOwnProperties.class));
+        assertCacheIs(null, on.withPropertyValues("tidings.enabled=false"));
+        assertCacheIs(null, on.withPropertyValues("spring.cloud.discovery.enabled=false"));
+    }
+
+    /** Otherwise the JVM would ignore a trust store that the application sets after its start. */
+    @Test
+    void itLeavesTheDefaultTlsContextUninitialised() {
+        var runner = new ApplicationContextRunner().withUserConfiguration(TidingsAutoConfiguration.class);
+        try (var tls = mockStatic(SSLContext.class, CALLS_REAL_METHODS)) {
+            runner.run(started -> assertThat(started).hasSingleBean(MemberClient.class));
+            tls.verify(SSLContext::getDefault, never());
+        }
     }
 
     @Test
@@ -201,6 +267,14 @@ class StarterTest {
     }
 
     @Test
+    void anOldBootIsRefused() {
+        for (String old : List.of("2.7.18", "3.0.0", "3.3.13")) {
+            assertThatThrownBy(() -> TidingsInitializer.checkBoot(old)).hasMessageContaining("or newer, not " + old);
+        }
+        List.of("3.4.0", "3.10.0", "4.0.0-M1").forEach(TidingsInitializer::checkBoot);
+    }
+
+    @Test
     void theOverallHealthNeedsActuator() {
         assertThatThrownBy(() -> start("--tidings.health=overall")).rootCause().hasMessageContaining("actuator");
     }
@@ -208,6 +282,11 @@ class StarterTest {
     @Test
     void aWrongAddressStopsTheStart() {
         assertThatThrownBy(() -> start("--tidings.http-addr=8500")).rootCause().hasMessageContaining("HOST:PORT");
+    }
+
+    private static void assertCacheIs(String expected, ApplicationContextRunner runner) {
+        String key = "spring.cloud.loadbalancer.cache.enabled";
+        runner.run(started -> assertThat(started.getEnvironment().getProperty(key)).isEqualTo(expected));
     }
 
     private void start(String... arguments) {
