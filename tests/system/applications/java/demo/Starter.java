@@ -1,12 +1,13 @@
 package demo;
 
+import java.net.http.HttpClient;
 import java.time.Duration;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.cloud.client.loadbalancer.LoadBalanced;
 import org.springframework.context.annotation.Bean;
-import org.springframework.http.client.SimpleClientHttpRequestFactory;
+import org.springframework.http.client.JdkClientHttpRequestFactory;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestClient;
@@ -23,11 +24,11 @@ public class Starter {
         return port;
     }
 
-    @Bean
+    @Bean(defaultCandidate = false)
     @LoadBalanced
     RestClient.Builder byName() {
-        var requests = new SimpleClientHttpRequestFactory();
-        requests.setConnectTimeout(Duration.ofSeconds(3));
+        var client = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+        var requests = new JdkClientHttpRequestFactory(client);
         requests.setReadTimeout(Duration.ofSeconds(3));
         return RestClient.builder().requestFactory(requests);
     }
@@ -39,7 +40,7 @@ public class Starter {
                 "--spring.application.name=" + (isProvider ? "hello" : "shop"),
                 "--server.port=" + (isProvider ? args[2] : "8080"));
         if (!isProvider) {
-            RestClient http = context.getBean(RestClient.Builder.class).build();
+            RestClient http = context.getBean("byName", RestClient.Builder.class).build();
             Calls.repeatConcurrently(() -> http.get().uri("http://hello/").retrieve().body(String.class));
         }
     }
