@@ -28,6 +28,7 @@ mod registration;
 mod restart;
 mod seam;
 mod serve;
+mod source_stream;
 mod sources;
 mod tags;
 mod watch;
@@ -46,6 +47,7 @@ pub use self::registration::{RegisterError, Registration, UpdateError, WithdrawE
 #[doc(hidden)]
 pub use self::seam::{AgentSeam, IdReader};
 pub use self::serve::ServeError;
+pub use self::source_stream::SourceStream;
 pub use self::tags::ChangeTagsError;
 pub(crate) use self::tags::TagEdit;
 pub use self::watch::{EventStream, Lagged, ServiceWatch};
