@@ -16,6 +16,7 @@ use std::process::{Command, ExitCode};
 use nix::sys::socket::{MsgFlags, recv};
 use rustix::process::{Signal, set_parent_process_death_signal};
 use socket2::SockRef;
+use tidings::registry::ParentMember;
 
 const OWN_PROGRAM: &str = "/proc/self/exe";
 /// The name of the child until it becomes the program. Its arguments are the parent's id, the descriptor at which it
@@ -30,9 +31,10 @@ const SOCKETS_OWNER: &str = "LISTEN_PID";
 pub(crate) struct StartSignal(UnixStream);
 
 impl StartSignal {
-    pub(crate) fn give(mut self) {
+    /// The program gets `parent` in the variable of [`ParentMember`].
+    pub(crate) fn give(mut self, parent: &str) {
         // This fails if the child was killed, which its exit status tells.
-        let _ = self.0.write_all(&[1]);
+        let _ = writeln!(self.0, "{parent}");
     }
 }
 
@@ -57,11 +59,14 @@ pub(crate) fn become_program(words: &[OsString]) -> Option<ExitCode> {
     }
     // If a sandbox forbids this, the program runs all the same.
     let _ = set_parent_process_death_signal(Some(Signal::KILL));
-    let may_start = descriptor.to_str().and_then(|number| number.parse().ok()).is_some_and(wait_for_start);
-    if !may_start || *parent != *std::os::unix::process::parent_id().to_string() {
+    let Some(member) = descriptor.to_str().and_then(|number| number.parse().ok()).and_then(wait_for_start) else {
+        return Some(ExitCode::FAILURE);
+    };
+    if *parent != *std::os::unix::process::parent_id().to_string() {
         return Some(ExitCode::FAILURE);
     }
     let mut command = Command::new(program);
+    command.env(ParentMember::VARIABLE, member);
     if std::env::var_os(SOCKETS_OWNER).as_ref() == Some(parent) {
         command.env(SOCKETS_OWNER, std::process::id().to_string());
     }
@@ -70,9 +75,16 @@ pub(crate) fn become_program(words: &[OsString]) -> Option<ExitCode> {
     Some(ExitCode::from(if error.kind() == ErrorKind::NotFound { 127 } else { 126 }))
 }
 
-fn wait_for_start(descriptor: RawFd) -> bool {
-    let received = recv(descriptor, &mut [0], MsgFlags::empty());
-    received == Ok(1) && nix::unistd::close(descriptor).is_ok()
+/// Returns the line of [`StartSignal::give`].
+fn wait_for_start(descriptor: RawFd) -> Option<String> {
+    let mut line = Vec::new();
+    let mut buffer = [0; 1024];
+    while line.pop_if(|last| *last == b'\n').is_none() {
+        let length = recv(descriptor, &mut buffer, MsgFlags::empty()).ok().filter(|length| *length > 0)?;
+        line.extend_from_slice(&buffer[..length]);
+    }
+    nix::unistd::close(descriptor).ok()?;
+    String::from_utf8(line).ok()
 }
 
 fn can_start(program: &OsStr) -> bool {

@@ -246,6 +246,22 @@ fn a_program_without_a_service_looks_up_only_with_its_token() {
 }
 
 #[test]
+fn a_member_of_the_program_joins_through_its_parent_without_a_seed() {
+    let a = Watcher::start();
+    let script = "echo \"told $TIDINGS_PARENT\"; read line";
+    let mut command = run(&["--name", "p", "--zone", "z1", "--join", &a.seed, "--", "sh", "-c", script]);
+    let parent = Process::start(command.stdin(Stdio::piped()));
+    let environment = [("TIDINGS_PARENT".to_owned(), after(&parent, "told "))].into();
+    let builder = tidings::Builder::from_env_copy(&environment, &[].into()).expect("the variable is right");
+    let worker = tidings::blocking::Registry::start(builder).expect("it joins");
+    let member = |name: &str| worker.members().iter().find(|one| &*one.name == name).cloned();
+    eventually("it knows the cluster", || member("a").is_some() && member("p").is_some());
+    let parent_id = member("p").expect("it is known").peer.id.to_string();
+    assert_eq!(worker.tags().get(tidings::MemberTags::WORKER_OF), Some(&*parent_id));
+    assert_eq!(&*member(worker.name()).expect("it knows itself").zone, "z1");
+}
+
+#[test]
 fn only_a_bootstrap_of_the_user_is_kept() {
     const CONFIG: &str = "GRPC_XDS_BOOTSTRAP_CONFIG";
     let told = |variables: &[(&str, &str)]| output(run(&["--", "printenv", CONFIG]).envs(variables.iter().copied())).1;

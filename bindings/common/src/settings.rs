@@ -1,9 +1,9 @@
 //! The settings of a member, as `TIDINGS_` variables.
 
 use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use tidings::{MemberTags, Registry};
+use tidings::Registry;
+use tidings::registry::worker_variables;
 
 use crate::arguments::{Entries, wrong_type};
 use crate::{Error, Value};
@@ -36,24 +36,10 @@ pub(crate) fn for_worker(parent: &Registry, given: &Variables, environment: &Var
             .or_else(|| std::env::var(name).ok())
             .unwrap_or_default()
     };
-    let bound = parent.local_addr();
-    let reached = match bound.ip() {
-        ip if !ip.is_unspecified() => ip,
-        ip if ip.is_ipv4() => Ipv4Addr::LOCALHOST.into(),
-        _ => Ipv6Addr::LOCALHOST.into(),
-    };
-    let advertised = read("TIDINGS_ADVERTISE");
-    let at_bound_port = |address: SocketAddr| SocketAddr::new(address.ip(), 0).to_string();
-    let variables = [
-        ("WORKER_OF", parent.tags().get(MemberTags::WORKER_OF).map_or_else(|| parent.id().to_string(), str::to_owned)),
-        ("NAME", String::new()),
-        ("DATA_DIR", String::new()),
-        ("RECORD", String::new()),
-        ("BIND", at_bound_port(bound)),
-        ("ADVERTISE", advertised.trim().parse().map_or(advertised.clone(), at_bound_port)),
-        ("JOIN", format!("{} {}", SocketAddr::new(reached, bound.port()), read("TIDINGS_JOIN"))),
-    ];
-    given.clone().into_iter().chain(variables.map(|(name, value)| (format!("TIDINGS_{name}"), value))).collect()
+    let mut variables = given.clone();
+    variables.extend(worker_variables(parent, &read("TIDINGS_ADVERTISE")));
+    variables.entry("TIDINGS_JOIN".to_owned()).or_default().push_str(&format!(" {}", read("TIDINGS_JOIN")));
+    variables
 }
 
 fn variable_name(setting: &str) -> String {

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use super::protocol::{ProtocolChoice, ProtocolLayer};
 use super::{
-    Advertise, AdvertiseError, Builder, ClusterKey, JoinPolicy, JoinPolicyKind, MemberOptions, PemFiles, Plaintext,
-    StartError, Target,
+    Advertise, AdvertiseError, Builder, ClusterKey, JoinPolicy, JoinPolicyKind, MemberOptions, ParentMember, PemFiles,
+    Plaintext, StartError, Target,
 };
 use crate::NODE_LOG;
 use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, variable};
@@ -53,7 +53,8 @@ impl Builder {
     /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `INSTANCE_BUDGET`, `TAGS`, `FAILOVER`, `IDENTITY_MODE`,
     /// `IDENTITY_OPERATORS` and `ALLOW_DEFAULT_POLICY`.
     ///
-    /// `TIDINGS_WORKER_OF` is the value of the tag [`MemberTags::WORKER_OF`].
+    /// `TIDINGS_WORKER_OF` is the value of the tag [`MemberTags::WORKER_OF`]. Under `tidings run`, the member joins
+    /// through that command's member, and has its cluster and its key file unless the variables name others.
     ///
     /// The [watchdog](Self::watchdog) is on. No configuration file is read. A misspelt variable gets a warning.
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
@@ -79,9 +80,13 @@ impl Builder {
     /// As for `from_env_with`.
     pub fn from_env_copy(copy: &BTreeMap<String, String>, given: &BTreeMap<String, String>) -> Result<Self, EnvError> {
         let known = RefCell::new(BTreeSet::new());
+        let stated = |name: &str| {
+            given.get(name).or_else(|| copy.get(name)).map_or_else(|| variable(name), |value| Some(value.trim().into()))
+        };
+        let parent = ParentMember::read(&stated).map_err(|problem| refused(ParentMember::VARIABLE, problem))?;
         let read = |name: &str| {
             known.borrow_mut().insert(name.to_owned());
-            given.get(name).or_else(|| copy.get(name)).map_or_else(|| variable(name), |value| Some(value.trim().into()))
+            parent.as_ref().map_or_else(|| stated(name), |parent| parent.setting(name, &stated))
         };
         let builder = Variables(&read).builder();
         let known = known.into_inner();

@@ -23,6 +23,7 @@ mod key_confirmation;
 mod metrics;
 mod misspelt;
 mod options;
+mod parent;
 mod protocol;
 mod registration;
 mod restart;
@@ -43,6 +44,8 @@ pub use self::health::{HealthCheck, HealthCheckError};
 pub use self::key_confirmation::KeyConfirmationError;
 #[doc(hidden)]
 pub use self::options::{JoinPolicyKind, MemberOptions};
+#[doc(hidden)]
+pub use self::parent::{ParentMember, worker_variables};
 pub use self::registration::{RegisterError, Registration, UpdateError, WithdrawError};
 #[doc(hidden)]
 pub use self::seam::{AgentSeam, IdReader};

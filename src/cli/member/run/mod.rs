@@ -56,7 +56,7 @@ pub(crate) async fn run(
     log_format: LogFormat,
 ) -> Result<Exit, CliFailure> {
     args.refuse_node_options()?;
-    let MemberSettings { mut shown, services_of_file, .. } = settings;
+    let MemberSettings { mut shown, values, services_of_file } = settings;
     if !config::is_default(&shown, "output") {
         tracing::warn!(target: CLI_LOG, "output has no effect for run: standard output belongs to the command");
     }
@@ -92,7 +92,7 @@ pub(crate) async fn run(
     let servers = agent.open(plans).await?;
     let notify = Notify::start(&agent.registry, ProcessLifetime::OutlivesMember);
     let older = present_listeners();
-    let program = match prepared.start() {
+    let program = match prepared.start(&program::as_parent(&agent.registry, &values)) {
         Ok(program) => program,
         Err(error) => {
             leave_without_drain(&agent.registry).await;

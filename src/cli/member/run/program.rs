@@ -5,11 +5,13 @@ use std::io::{self, IsTerminal as _};
 use std::process::ExitStatus;
 
 use tidings::host::command::{AwaitedChild, SECRET_VARIABLES, spawn_awaited};
+use tidings::registry::{ParentMember, Registry};
 use tidings_agent_api::ProgramPort;
 use tidings_core::records::Key;
 use tokio::process::{Child, Command};
 
 use super::tree::ProcessTree;
+use crate::settings::config::Values;
 
 const MEMBER_URL: &str = "TIDINGS_MEMBER_URL";
 const INSTANCE_ID: &str = "TIDINGS_INSTANCE_ID";
@@ -80,15 +82,36 @@ fn has_users_bootstrap(words: &[OsString]) -> bool {
         || options.any(|text| text.to_string_lossy().contains(JAVA_XDS_BOOTSTRAP))
 }
 
+/// Describes this member to those that the program starts. `values` are its settings, among which is no key.
+pub(super) fn as_parent(registry: &Registry, values: &Values) -> ParentMember {
+    ParentMember::new(registry, |variable| {
+        let key = variable.strip_prefix("TIDINGS_")?.to_ascii_lowercase();
+        let value = values.get(&key)?.join(",");
+        match &*key {
+            "name" => Some(registry.name().to_string()),
+            _ if value.is_empty() => None,
+            // The program may change its directory.
+            "key_file" | "identity" | "tls_ca" | "tls_cert" | "tls_key" => {
+                std::path::absolute(value).ok()?.into_os_string().into_string().ok()
+            }
+            _ => Some(value),
+        }
+    })
+}
+
 impl PreparedProgram {
-    pub(super) fn start(self) -> io::Result<Program> {
+    pub(super) fn start(self, parent: &ParentMember) -> io::Result<Program> {
+        let parent = serde_json::to_string(parent)?;
         match self {
             #[cfg(target_os = "linux")]
             Self::Waiting(program, start) => {
-                start.give();
+                start.give(&parent);
                 Ok(program)
             }
-            Self::Unspawned(command) => Program::spawn(command),
+            Self::Unspawned(mut command) => {
+                command.env(ParentMember::VARIABLE, parent);
+                Program::spawn(command)
+            }
         }
     }
 }
