@@ -3,16 +3,18 @@
 //! The language waits for `next`, which gives a try, or nothing if the result of the last try stands. It makes each try
 //! beside that wait, and calls the try's `finish`. If `next` gives another try or an error first, the open try is to be
 //! abandoned.
+//!
+//! `finish` returns `true` if its result ends the call. An open `next` is then not woken, which spares the usual call a
+//! turn of the event loop: cancel it, or call `wake`.
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, Once};
-use std::task::Poll;
+use std::sync::{Arc, Mutex, Once, OnceLock, Weak};
+use std::task::{Context, Poll, Waker};
 
 use tidings::select::Candidate;
 use tidings::select::http_rules::{REPEATED_BODY_MAX, is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use tidings::{CallError, Failure, Outcome, ServiceClient};
-use tokio::sync::oneshot;
 
 use crate::arguments::{Arguments, FromValue as _};
 use crate::object::{Methods, no_method};
@@ -22,34 +24,48 @@ use crate::{Error, ErrorKind, Object, Task, Value};
 
 type RunningCall = Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
 
-struct Exchange {
+#[derive(Clone)]
+struct Exchange(Arc<Mutex<Progress>>);
+
+struct Progress {
     /// `None` once it has ended.
-    call: Arc<Mutex<Option<RunningCall>>>,
+    call: Option<RunningCall>,
+    /// Why it has ended, until the language takes that.
+    error: Option<Error>,
     /// The try that the call has begun, until the language takes it.
-    begun: Arc<Mutex<Option<Value>>>,
+    begun: Arc<Mutex<Option<BegunTry>>>,
+    is_repeatable: bool,
+    /// It wakes the last `next`.
+    waker: Waker,
+}
+
+struct BegunTry {
+    address: String,
+    /// It is gone when the call has given the try up.
+    outcome: Weak<OnceLock<Outcome>>,
 }
 
 struct OpenTry {
-    is_repeatable: bool,
-    report: Mutex<Option<oneshot::Sender<Outcome>>>,
+    exchange: Exchange,
+    outcome: Weak<OnceLock<Outcome>>,
 }
 
 pub(crate) fn begin(client: ServiceClient, arguments: &mut Arguments) -> Result<Value, Error> {
     let is_repeatable = arguments.take("idempotent")?;
     let call = read_call(arguments)?;
     let call = if is_repeatable { call.idempotent() } else { call };
-    let (timers, begun) = (Process::current().timers()?, Arc::<Mutex<_>>::default());
+    let timers = Process::current().timers()?;
+    let begun = Arc::<Mutex<_>>::default();
     let slot = Arc::clone(&begun);
     let attempt = move |instance: Arc<Candidate>| {
-        let (report, reported) = oneshot::channel();
-        let open = Object::new(OpenTry { is_repeatable, report: Mutex::new(Some(report)) });
-        *lock(&slot) = Some(Value::List(vec![instance.address().to_string().into(), open.into()]));
-        async {
-            match reported.await.unwrap_or(Outcome::Failed) {
-                Outcome::Succeeded => Ok(()),
-                outcome => Err(Failure::new(outcome, ())),
-            }
-        }
+        let outcome = Arc::new(OnceLock::new());
+        *lock(&slot) = Some(BegunTry { address: instance.address().to_string(), outcome: Arc::downgrade(&outcome) });
+        // This needs no waker, because `finish` polls the call.
+        poll_fn(move |_| match outcome.get() {
+            None => Poll::Pending,
+            Some(Outcome::Succeeded) => Poll::Ready(Ok(())),
+            Some(outcome) => Poll::Ready(Err(Failure::new(*outcome, ()))),
+        })
     };
     let call: RunningCall = Box::pin(async move {
         match timers.around(client.call(call, attempt)).await {
@@ -61,8 +77,8 @@ pub(crate) fn begin(client: ServiceClient, arguments: &mut Arguments) -> Result<
             _ => Ok(()),
         }
     });
-    let exchange = Exchange { call: Arc::new(Mutex::new(Some(call))), begun };
-    Ok(Object::new(exchange).into())
+    let progress = Progress { call: Some(call), error: None, begun, is_repeatable, waker: Waker::noop().clone() };
+    Ok(Object::new(Exchange(Arc::new(Mutex::new(progress)))).into())
 }
 
 /// Whether an HTTP request may be sent again after an instance has received it.
@@ -86,27 +102,39 @@ pub(crate) fn is_repeatable(arguments: &mut Arguments) -> Result<bool, Error> {
     Ok(is_kept)
 }
 
+impl Progress {
+    fn advance(&mut self) {
+        let Some(call) = &mut self.call else { return };
+        if let Poll::Ready(result) = call.as_mut().poll(&mut Context::from_waker(&self.waker)) {
+            self.call = None;
+            self.error = result.err();
+        }
+    }
+}
+
 impl Exchange {
-    fn next(&self) -> Task {
-        let (call, begun) = (Arc::clone(&self.call), Arc::clone(&self.begun));
-        Task::new(poll_fn(move |context| {
-            let mut call = lock(&call);
-            match call.as_mut().map_or(Poll::Ready(Ok(())), |running| running.as_mut().poll(context)) {
-                Poll::Pending => lock(&begun).take().map_or(Poll::Pending, |open| Poll::Ready(Ok(open))),
-                Poll::Ready(result) => {
-                    *call = None;
-                    Poll::Ready(result.map(Value::from))
-                }
-            }
-        }))
+    fn poll_next(&self, context: &Context<'_>) -> Poll<Result<Value, Error>> {
+        let mut progress = lock(&self.0);
+        progress.waker.clone_from(context.waker());
+        progress.advance();
+        if progress.call.is_none() {
+            return Poll::Ready(progress.error.take().map_or(Ok(Value::Null), Err));
+        }
+        let Some(BegunTry { address, outcome }) = lock(&progress.begun).take() else { return Poll::Pending };
+        let open = Object::new(OpenTry { exchange: self.clone(), outcome });
+        Poll::Ready(Ok(Value::List(vec![address.into(), open.into()])))
     }
 }
 
 impl Methods for Exchange {
     fn call(&self, method: &str, _: &mut Arguments) -> Result<Value, Error> {
         match method {
-            "next" => return Ok(self.next().into()),
-            "close" => *lock(&self.call) = None,
+            "next" => {
+                let exchange = self.clone();
+                return Ok(Task::new(poll_fn(move |context| exchange.poll_next(context))).into());
+            }
+            "wake" => lock(&self.0).waker.wake_by_ref(),
+            "close" => lock(&self.0).call = None,
             _ => return Err(no_method(method)),
         }
         Ok(Value::Null)
@@ -118,12 +146,22 @@ impl Methods for OpenTry {
         if method != "finish" {
             return Err(no_method(method));
         }
+        let mut progress = lock(&self.exchange.0);
         let outcome = match arguments.take("outcome")? {
-            status @ Value::Number(_) => outcome_of_answer(Outcome::from_value(status, "status")?, self.is_repeatable),
+            status @ Value::Number(_) => {
+                outcome_of_answer(Outcome::from_value(status, "status")?, progress.is_repeatable)
+            }
             word => Outcome::from_value(word, "outcome")?,
         };
-        // Sending fails if the call has moved or ended.
-        let _ = lock(&self.report).take().map(|report| report.send(outcome));
-        Ok(Value::Null)
+        let is_awaited = self.outcome.upgrade().is_some_and(|slot| slot.set(outcome).is_ok());
+        if !is_awaited {
+            return Ok(false.into());
+        }
+        progress.advance();
+        let has_ended = progress.call.is_none() && progress.error.is_none();
+        if !has_ended {
+            progress.waker.wake_by_ref();
+        }
+        Ok(has_ended.into())
     }
 }

@@ -12,6 +12,7 @@ mod log;
 mod member;
 mod messaging;
 mod object;
+mod pass_through;
 mod process;
 mod records;
 mod registration;

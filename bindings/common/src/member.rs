@@ -14,7 +14,7 @@ use crate::object::Methods;
 use crate::process::lock;
 use crate::settings::{Variables, for_worker, variables_of};
 use crate::stream::stream;
-use crate::{Error, Object, Task, Value, messaging, records, registration, server, service};
+use crate::{Error, Object, Task, Value, messaging, pass_through, records, registration, server, service};
 
 struct RunningMember {
     registry: Registry,
@@ -22,6 +22,7 @@ struct RunningMember {
     /// The interpreter's own copy of the environment, if it has one.
     environment: Variables,
     clients: ChosenClients,
+    is_passing_through: bool,
     /// The watchdog's probes, until a task takes them to the event loop.
     probes: Mutex<Option<mpsc::UnboundedReceiver<LoopProbe>>>,
     /// Whether the program has found a stall by other means. The probes then get no answer.
@@ -31,8 +32,9 @@ struct RunningMember {
 struct MemberEvents(EventStream);
 
 pub(crate) fn start(arguments: &mut Arguments) -> Result<Task, Error> {
-    let given = variables_of(arguments.take("settings")?, &arguments.take::<String>("the unit of times")?)?;
-    let environment = Variables::from_iter(arguments.take::<Entries<_>>("the environment")?.0);
+    let mut given = variables_of(arguments.take("settings")?, &arguments.take::<String>("the unit of times")?)?;
+    let mut environment = Variables::from_iter(arguments.take::<Entries<_>>("the environment")?.0);
+    let is_passing_through = pass_through::isolate(&mut given, &mut environment)?;
     let (give, probes) = mpsc::unbounded_channel();
     // Sending fails once the loop has ended, which ends the watchdog.
     let builder = Builder::from_env_copy(&environment, &given)?.watch_event_loop(move |probe| drop(give.send(probe)));
@@ -44,6 +46,7 @@ pub(crate) fn start(arguments: &mut Arguments) -> Result<Task, Error> {
             given,
             environment,
             clients: ChosenClients::default(),
+            is_passing_through,
             probes: Mutex::new(Some(probes)),
             is_stalled: watch::Sender::new(false),
         }))
@@ -90,7 +93,7 @@ impl Methods for RunningMember {
             "set_stalled" => self.is_stalled.send_replace(arguments.take("is_stalled")?).into(),
             "register" => registration::register(registry, arguments)?,
             "server" => server::open(registry).into(),
-            "service" => service::open(registry, &self.clients, arguments)?.into(),
+            "service" => service::open(registry, &self.clients, self.is_passing_through, arguments)?.into(),
             "metrics" => task_of(registry, async |registry| Ok(registry.metrics().await?)),
             "drain" => {
                 registry.begin_drain(arguments.take("timeout")?)?;

@@ -12,7 +12,7 @@ use tidings::select::http_rules::{CONNECT_WITHIN, REPEATED_BODY_MAX, is_service_
 use crate::arguments::Arguments;
 use crate::log::Log;
 use crate::object::{Methods, no_method};
-use crate::{Error, ErrorKind, Object, Value, exchange, member};
+use crate::{Error, ErrorKind, Object, Value, exchange, member, pass_through};
 
 /// It has no lock, because in a forked child the thread that held one would be gone.
 static PROCESS: ArcSwapOption<Process> = ArcSwapOption::const_empty();
@@ -114,6 +114,7 @@ impl Methods for Root {
                 Value::Null
             }
             "is_service_name" => is_service_name(&arguments.take::<String>("host")?).into(),
+            "is_passing_through" => pass_through::is_on(&arguments.take::<String>("the switch")?)?.into(),
             "is_repeatable" => exchange::is_repeatable(arguments)?.into(),
             "generate_key" => {
                 ClusterKey::generate().map_err(|error| ErrorKind::Internal.with(error))?.secret_text().as_str().into()

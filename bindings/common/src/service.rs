@@ -17,12 +17,14 @@ use crate::member::task_of;
 use crate::object::{Methods, no_method};
 use crate::process::{Process, lock};
 use crate::stream::stream;
-use crate::{Error, ErrorKind, Object, Value, exchange, records};
+use crate::{Error, ErrorKind, Object, Task, Value, exchange, records};
 
 struct ServiceHandle {
     registry: Registry,
     name: String,
     client: ServiceClient,
+    /// Mocks then stand in for the instances, so there are none to wait for.
+    is_passing_through: bool,
     /// The result of the last lookup, and a number that changes with it.
     looked_up: Mutex<(Option<Arc<Service>>, u32)>,
 }
@@ -40,14 +42,19 @@ struct OpenPick {
     pick: Mutex<Option<Pick>>,
 }
 
-pub(crate) fn open(registry: &Registry, clients: &ChosenClients, arguments: &mut Arguments) -> Result<Object, Error> {
+pub(crate) fn open(
+    registry: &Registry,
+    clients: &ChosenClients,
+    is_passing_through: bool,
+    arguments: &mut Arguments,
+) -> Result<Object, Error> {
     let name: String = arguments.take("service")?;
     let namespace: Option<String> = arguments.take("namespace")?;
     let group: Option<String> = arguments.take("group")?;
     let registry = registry.scoped(LookupScope::of(namespace.as_deref(), group.as_deref()));
     let client = clients.of(&registry, (name.clone(), namespace, group), InstanceChoice::read(arguments)?)?;
     let client = client.with_failover(read_failover(arguments)?).map_err(|error| ErrorKind::Invalid.with(error))?;
-    Ok(Object::new(ServiceHandle { registry, name, client, looked_up: Mutex::default() }))
+    Ok(Object::new(ServiceHandle { registry, name, client, is_passing_through, looked_up: Mutex::default() }))
 }
 
 pub(crate) fn read_call(arguments: &mut Arguments) -> Result<Call, Error> {
@@ -85,6 +92,10 @@ impl ServiceHandle {
     }
 
     fn discover(&self, timeout: Duration) -> Value {
+        if self.is_passing_through {
+            let known = listed(self.registry.watch(&self.name).current(), &self.client);
+            return Task::new(async { Ok(known) }).into();
+        }
         let name = self.name.clone();
         let client = self.client.clone();
         task_of(&self.registry, async move |registry| {

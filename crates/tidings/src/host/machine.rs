@@ -4,6 +4,8 @@
 use std::ffi::{OsStr, OsString};
 use std::net::{Ipv4Addr, SocketAddr};
 
+pub use tidings_core::grammar::parse_bool;
+
 /// The cluster of members that are started without the name of a cluster.
 pub const DEFAULT_CLUSTER: &str = "dev";
 
