@@ -62,7 +62,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.server.host = self.headers["host"]
                 self.reply(200, json.dumps([self.command, self.path, headers, hashlib.sha1(body).hexdigest()]).encode())
 
-    do_GET = do_HEAD = do_POST = answer
+    do_GET = do_HEAD = do_POST = do_PUT = answer
 
 
 class WebServer(http.server.ThreadingHTTPServer):

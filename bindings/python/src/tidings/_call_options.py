@@ -13,9 +13,12 @@ call_key: contextvars.ContextVar[Data | None] = contextvars.ContextVar("call_key
 @contextlib.contextmanager
 def call_options(*, idempotent: bool | None = None, key: Data | None = None) -> Iterator[None]:
     """Says whether the requests by name in its block are safe to repeat, and sends them to the owner of a key."""
-    with contextlib.ExitStack() as block:
-        if idempotent is not None:
-            block.callback(is_idempotent.reset, is_idempotent.set(idempotent))
-        if key is not None:
-            block.callback(call_key.reset, call_key.set(key))
+    was_idempotent = None if idempotent is None else is_idempotent.set(idempotent)
+    earlier_key = None if key is None else call_key.set(key)
+    try:
         yield
+    finally:
+        if earlier_key:
+            call_key.reset(earlier_key)
+        if was_idempotent:
+            is_idempotent.reset(was_idempotent)

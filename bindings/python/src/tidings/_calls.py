@@ -1,21 +1,21 @@
 """The retry loop. The native module decides on each attempt, and a function of the user makes it."""
 
 import asyncio
-import contextlib
 import contextvars
 import functools
 import inspect
 import math
 import sys
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar, cast
 
 from tidings._native import Object
+from tidings._process import process
 from tidings._threads import on_thread
 from tidings._types import Outcome, ServiceOptions
-from tidings._waiting import in_background, patched_gevent, wait, wait_async
+from tidings._waiting import LoopWait, in_background, patched_gevent, wait
 
 Result = TypeVar("Result")
 OutcomeOf = Callable[[Any], Outcome | None]
@@ -41,49 +41,63 @@ def call(
     deadline = time.monotonic() + (limits.get("deadline") or math.inf)
 
     def make(address: str, report: Object, result: Future[Result]) -> None:
+        has_ended = False
         try:
             try:
                 value = attempt(address)
             except Exception as error:
-                report.call("finish", outcome(error) or "succeeded")
+                has_ended = report.call("finish", outcome(error) or "succeeded")
                 raise
-            report.call("finish", outcome(value) or "succeeded")
+            has_ended = report.call("finish", outcome(value) or "succeeded")
             result.set_result(value)
         except BaseException as error:  # noqa: BLE001 - the caller gets the error of the last attempt
             result.set_exception(error)
             # Only the first report counts. This one ends the call after an interruption, or an error of `outcome`.
-            report.call("finish", "succeeded")
+            has_ended |= report.call("finish", "succeeded")
+        if has_ended:
+            exchange.call("wake")
 
     def discard_value(result: Future[Result]) -> None:
         if discard and result.exception() is None:
             discard(result.result())
 
-    with contextlib.ExitStack() as abandon:
-        try:
-            while begun := wait(exchange.call("next")):
-                abandon.close()
-                last: Future[Result] = Future()
-                abandon.callback(last.add_done_callback, discard_value)
-                work = functools.partial(make, begun[0], begun[1], last)
-                ends_at = min(deadline, time.monotonic() + (limits.get("attempt_timeout") or math.inf))
-                if is_idempotent or ends_at < math.inf:
-                    _run_beside(work, ends_at, abandon)
-                else:
-                    work()
-        finally:
-            exchange.call("close")
-        answer = last.result()
-        abandon.pop_all()
-        return answer
+    def abandon() -> None:
+        if greenlet:
+            greenlet.kill(block=False)
+        if last:
+            last.add_done_callback(discard_value)
+
+    last: Future[Result] | None = None
+    greenlet = None
+    try:
+        while begun := wait(exchange.call("next")):
+            abandon()
+            last = Future()
+            work = functools.partial(make, begun[0], begun[1], last)
+            ends_at = min(deadline, time.monotonic() + (limits.get("attempt_timeout") or math.inf))
+            if is_idempotent or ends_at < math.inf:
+                greenlet = _run_beside(work, ends_at)
+            else:
+                work()
+        return cast("Future[Result]", last).result()
+    except BaseException:
+        abandon()
+        raise
+    finally:
+        exchange.call("close")
 
 
-def _run_beside(work: Callable[[], None], ends_at: float, abandon: contextlib.ExitStack) -> None:
-    """Nothing can interrupt a thread that waits for a silent host, so the caller's own stays free to move on."""
+def _run_beside(work: Callable[[], None], ends_at: float) -> Any:
+    """Nothing can interrupt a thread that waits for a silent host, so the caller's own stays free to move on.
+
+    Under gevent, this returns the greenlet.
+    """
     context = contextvars.copy_context()
     context.run(attempt_ends_at.set, ends_at)
-    running = on_thread("call", context.run, work)
     if patched_gevent():
-        abandon.callback(running.kill, block=False)
+        return on_thread("call", context.run, work)
+    process().call_threads.run(functools.partial(context.run, work))
+    return None
 
 
 async def call_async(
@@ -91,62 +105,105 @@ async def call_async(
     attempt: Callable[[str], Awaitable[Result]],
     outcome: OutcomeOf,
     discard: Callable[[Result], object] | None,
+    *,
+    uses_anyio: bool,
 ) -> Result:
     """Each attempt runs in the caller's task, so that a cancellation reaches the client just as in a direct call."""
+    # Clients that build on anyio clean up under its shields, which `Task.cancel` would pass through.
+    anyio = sys.modules.get("anyio") if uses_anyio else None
+    new_scope = anyio.CancelScope if anyio else _CancelScope
     # At most one result that the caller has not got yet.
     held: list[Result | Exception] = []
+    steps = _Steps(exchange)
     try:
-        begun = await wait_async(exchange.call("next"))
-        while begun:
-            await _discard(held, discard)
+        while begun := (steps.take() if steps.has_come else await steps.wait()):
+            if held:
+                await _discard(held.pop(), discard)
             address, report = begun
-            async with _until_moved(exchange) as moved:
+            with new_scope() as scope:
+                steps.on_come = scope.cancel
                 try:
-                    held.append(await attempt(address))
+                    if not steps.has_come:
+                        held.append(await attempt(address))
                 except Exception as error:  # noqa: BLE001 - the caller gets the error of the last attempt
                     held.append(error)
-            if moved.done():
-                begun = moved.result()
-            elif (verdict := outcome(held[0])) is None:
+                finally:
+                    steps.on_come = None
+            if not steps.has_come and ((verdict := outcome(held[0])) is None or report.call("finish", verdict)):
                 break
-            else:
-                report.call("finish", verdict)
-                # After a success this does not suspend, so no cancellation comes between the result and the caller.
-                begun = await wait_async(exchange.call("next"))
         if isinstance(last := held.pop(), Exception):
             raise last
         return last
     finally:
-        exchange.call("close")
-        await _discard(held, discard)
+        steps.close()
+        if held:
+            await _discard(held.pop(), discard)
 
 
-@contextlib.asynccontextmanager
-async def _until_moved(exchange: Object) -> AsyncIterator[Future[Any]]:
-    """Interrupts its block if the exchange goes on first. The future then has the next attempt, or the error."""
-    moved: Future[Any] = Future()
+class _Steps:
+    """Follows an exchange in the event loop. A step is its next attempt, its end or its error."""
 
-    async def watch(interrupt: Callable[[], None]) -> None:
+    __slots__ = ("_exchange", "_step", "_waiting", "has_come", "on_come")
+
+    def __init__(self, exchange: Object) -> None:
+        self._exchange = exchange
+        self._waiting = LoopWait(self._poll)
+        self._step: Any = None
+        self.has_come = False
+        self.on_come: Callable[[], object] | None = None
+        self._poll()
+
+    def take(self) -> Any:
+        self.has_come = False
+        if isinstance(self._step, Exception):
+            raise self._step
+        return self._step
+
+    async def wait(self) -> Any:
+        come = asyncio.Event()
+        self.on_come = come.set
+        await come.wait()
+        return self.take()
+
+    def close(self) -> None:
+        self._waiting.close()
+        self._exchange.call("close")
+
+    def _poll(self) -> None:
+        """After one poll, the exchange wakes this loop whenever it can go on."""
+        if isinstance(self._step, Exception):
+            return
         try:
-            moved.set_result(await wait_async(exchange.call("next")))
+            if not (polled := self._waiting.poll(self._exchange.call("next"))):
+                return
+            self._step = polled[0]
         except Exception as error:  # noqa: BLE001 - the caller gets it
-            moved.set_exception(error)
-        interrupt()
-
-    async with contextlib.AsyncExitStack() as block:
-        # Clients that build on anyio clean up under its shields, which `Task.cancel` would pass through.
-        if anyio := sys.modules.get("anyio"):
-            interrupt = block.enter_context(anyio.CancelScope()).cancel
-        else:
-            block.enter_context(contextlib.suppress(TimeoutError))
-            limit = await block.enter_async_context(asyncio.timeout(None))
-            interrupt = functools.partial(limit.reschedule, 0)
-        block.callback(in_background(watch(interrupt)).cancel)
-        yield moved
+            self._step = error
+        self.has_come = True
+        if self.on_come:
+            self.on_come()
 
 
-async def _discard(held: list[Result | Exception], discard: Callable[[Result], object] | None) -> None:
-    if not held or isinstance(result := held.pop(), Exception) or not discard:
+class _CancelScope:
+    """Ends its block at `cancel`, and lets any other cancellation of the task through."""
+
+    __slots__ = ("_earlier", "_is_cancelled", "_task")
+
+    def __enter__(self) -> Self:
+        self._task = cast("asyncio.Task[Any]", asyncio.current_task())
+        self._earlier = self._task.cancelling()
+        self._is_cancelled = False
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> bool:
+        return self._is_cancelled and self._task.uncancel() <= self._earlier and kind is asyncio.CancelledError
+
+    def cancel(self) -> None:
+        self._is_cancelled = self._is_cancelled or self._task.cancel()
+
+
+async def _discard(result: Result | Exception, discard: Callable[[Result], object] | None) -> None:
+    if isinstance(result, Exception) or not discard:
         return
 
     async def close() -> None:

@@ -1,7 +1,5 @@
 """The adapter for httpx and for httpx2, which have the same classes in different modules."""
 
-import contextlib
-from collections.abc import Iterator
 from types import ModuleType
 from typing import Any
 
@@ -26,63 +24,89 @@ class _HostFor(bytes):
         return not self == other
 
 
+class Transports:
+    """The transports that a client has if it is given `transport`; without one, also those of the proxy variables.
+
+    httpx has no public way to them, and reads no variable for a client that is given our transport.
+    """
+
+    def __init__(self, client_class: Any, transport: object) -> None:
+        client = client_class(transport=transport)
+        self.for_url = client._transport_for_url
+        self.direct = client._transport
+        self.all = [self.direct, *filter(None, client._mounts.values())]
+
+
 class Adapter:
     def __init__(self, library: ModuleType, no_instance: Any) -> None:
         self._library = library
         self._no_instance = no_instance
-        # A URL whose `raw_host` can be assigned.
-        self._tls_url: Any = type("URL", (library.URL,), {"raw_host": b""})
+        # A URL in which the two parts that a transport connects to can be assigned.
+        self._routed_url: Any = type("URL", (library.URL,), {"raw_host": b"", "port": None})
 
-    def send(self, names: ServiceNames, transport: Any, request: Any) -> Any:
-        if not (service := names.find(request.url.scheme, request.url.host, request.url.port)):
-            return transport.handle_request(request)
+    def send(self, names: ServiceNames, transports: Transports, request: Any) -> Any:
+        url = request.url
+        if not (service := names.find(url.scheme, url.host, url.port)):
+            return transports.for_url(url).handle_request(request)
 
         def attempt(address: str) -> Any:
-            moved = self._at(address, request)
+            moved = self._at(address, request, transports.direct)
             timeouts = moved.extensions["timeout"]
             for_body = timeouts.get("read")
             timeouts |= {step: shortest_timeout(timeouts.get(step)) for step in ("pool", "connect", "write", "read")}
-            response = transport.handle_request(moved)
+            response = transports.direct.handle_request(moved)
             timeouts["read"] = for_body
             return response
 
-        with self._calling(request) as options:
+        options = self._options(request)
+        try:
             return service.call(attempt, outcome=self._outcome, discard=self._library.Response.close, **options)
+        except (tidings.NoInstanceError, TimeoutError) as error:
+            raise self._as_own(error, request) from None
 
-    async def send_async(self, names: ServiceNames, transport: Any, request: Any) -> Any:
-        if not (service := names.find(request.url.scheme, request.url.host, request.url.port)):
-            return await transport.handle_async_request(request)
-        with self._calling(request) as options:
+    async def send_async(self, names: ServiceNames, transports: Transports, request: Any) -> Any:
+        url = request.url
+        if not (service := names.find(url.scheme, url.host, url.port)):
+            return await transports.for_url(url).handle_async_request(request)
+        options = self._options(request)
+        try:
             return await service.call_async(
-                lambda address: transport.handle_async_request(self._at(address, request)),
+                lambda address: transports.direct.handle_async_request(self._at(address, request, transports.direct)),
                 outcome=self._outcome,
                 discard=self._library.Response.aclose,
                 **options,
             )
+        except (tidings.NoInstanceError, TimeoutError) as error:
+            raise self._as_own(error, request) from None
 
-    @contextlib.contextmanager
-    def _calling(self, request: Any) -> Iterator[RequestOptions]:
+    def _options(self, request: Any) -> RequestOptions:
         body_bytes = len(request.read()) if isinstance(request.stream, self._library.ByteStream) else None
         with tidings.call_options(idempotent=request.extensions.get("idempotent"), key=request.extensions.get("key")):
-            options = request_options(request.method, body_bytes)
-        try:
-            yield options
-        except tidings.NoInstanceError as error:
-            raise self._no_instance(str(error), request=request) from None
-        except TimeoutError as error:
-            raise self._library.ReadTimeout(str(error), request=request) from None
+            return request_options(request.method, body_bytes)
 
-    def _at(self, address: str, request: Any) -> Any:
+    def _as_own(self, error: Exception, request: Any) -> Exception:
+        kind = self._library.ReadTimeout if isinstance(error, TimeoutError) else self._no_instance
+        own: Exception = kind(str(error), request=request)
+        return own
+
+    def _at(self, address: str, request: Any, transport: object) -> Any:
         """The `Host` header and the certificate keep the name of the service."""
         timeouts = dict(request.extensions.get("timeout", {}))
         timeouts["connect"] = min(timeouts.get("connect") or CONNECT_TIMEOUT, CONNECT_TIMEOUT)
         extensions = {"sni_hostname": request.url.host, **request.extensions, "timeout": timeouts}
-        url = request.url.copy_with(netloc=address.encode())
+        # Tracing reads the text of the URL, so that keeps the name too. But another transport may connect to it.
+        is_of_httpx = type(transport) in (self._library.HTTPTransport, self._library.AsyncHTTPTransport)
+        url = request.url if is_of_httpx else request.url.copy_with(netloc=address.encode())
         parts = {"headers": request.headers, "stream": request.stream, "extensions": extensions}
         moved = self._library.Request(request.method, url, **parts)
-        if url.scheme in ("https", "wss"):
-            moved.url = self._tls_url(url)
-            moved.url.raw_host = _HostFor(url.raw_host)
+        has_tls = url.scheme in ("https", "wss")
+        if is_of_httpx or has_tls:
+            moved.url = self._routed_url(url)
+            host, _, port = address.rpartition(":")
+            moved.url.raw_host = host.strip("[]").encode()
+            moved.url.port = int(port)
+        if has_tls:
+            moved.url.raw_host = _HostFor(moved.url.raw_host)
             moved.url.raw_host.name = extensions["sni_hostname"]
         return moved
 

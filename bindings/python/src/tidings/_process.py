@@ -10,7 +10,7 @@ import threading
 from tidings import _native
 from tidings._errors import StartError, TidingsError, unless_forked
 from tidings._stream import Stream
-from tidings._threads import on_thread
+from tidings._threads import ThreadPool, on_thread
 from tidings._waiting import holding, wait
 
 logger = logging.getLogger("tidings")
@@ -26,6 +26,7 @@ class _Process:
         # They stay here until they leave, so that the garbage collector ends no member.
         self.members: set[_native.Object] = set()
         self.pid = os.getpid()
+        self.call_threads = ThreadPool("call")
         # The beginnings of the names of settings that a private cluster for tests overrules.
         self.overruled: tuple[str, ...] = ()
         self._lock = threading.Lock()

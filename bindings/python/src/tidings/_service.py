@@ -124,6 +124,12 @@ class Service:
         key: Data | None = None,
         outcome: Callable[[Result | Exception], Outcome | None] = _calls.usual_outcome,
         discard: Callable[[Result], object] | None = None,
+        uses_anyio: bool = True,
     ) -> Result:
-        """Like `call`, for asyncio. An attempt is cancelled before the next begins, and `discard` may be async."""
-        return await _calls.call_async(self._native.call("exchange", idempotent, key), attempt, outcome, discard)
+        """Like `call`, for asyncio. An attempt is cancelled before the next begins, and `discard` may be async.
+
+        If the program has imported anyio, a scope of anyio cancels the attempt. `uses_anyio=False` saves the time of
+        that, for a client that does not build on anyio.
+        """
+        exchange = self._native.call("exchange", idempotent, key)
+        return await _calls.call_async(exchange, attempt, outcome, discard, uses_anyio=uses_anyio)

@@ -8,7 +8,8 @@ import os
 import sys
 import threading
 import time
-from collections.abc import Coroutine, Iterator
+import weakref
+from collections.abc import Callable, Coroutine, Iterator
 from typing import Any
 
 from tidings._native import Task, Wakeups
@@ -67,55 +68,64 @@ def holding(lock: threading.Lock) -> Iterator[None]:
         lock.release()
 
 
-class _LoopTasks:
-    """The tasks that one event loop waits for. It exists only while there are some, so it leaves no socket behind."""
+class _LoopWakeups:
+    """Tells the waits of one event loop that their tasks can go on. That loop holds it, so it ends with the loop."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self.loop = loop
-        self.wakeups = Wakeups()
-        self.woken: dict[int, asyncio.Event] = {}
-        loop.add_reader(self.wakeups.descriptor, self._wake)
+        # This keeps the id of the loop taken.
+        self._loop = loop
+        self.native = Wakeups()
+        self.callbacks: dict[int, Callable[[], None]] = {}
+        weakref.finalize(self, os.close, self.native.descriptor).atexit = False
+        loop.add_reader(self.native.descriptor, self._wake)
 
     def _wake(self) -> None:
         with contextlib.suppress(BlockingIOError):
-            os.read(self.wakeups.descriptor, 4096)
-        for number in self.wakeups.take():
-            if event := self.woken.get(number):
-                event.set()
-
-    def remove(self, number: int) -> None:
-        del self.woken[number]
-        if not self.woken:
-            _loops.pop(self.loop, None)
-            if not self.loop.is_closed():
-                self.loop.remove_reader(self.wakeups.descriptor)
-            os.close(self.wakeups.descriptor)
+            os.read(self.native.descriptor, 4096)
+        for number in self.native.take():
+            if callback := self.callbacks.get(number):
+                callback()
 
 
-_loops: dict[asyncio.AbstractEventLoop, _LoopTasks] = {}
+# By the ids of the process and of the loop.
+_loops: weakref.WeakValueDictionary[tuple[int, int], _LoopWakeups] = weakref.WeakValueDictionary()
 _numbers = itertools.count()
 # An event loop holds its tasks only weakly.
 _background: set[asyncio.Task[None]] = set()
 
 
+class LoopWait:
+    """Until `close`, the running event loop calls `on_wake` whenever the task that was polled last can go on."""
+
+    def __init__(self, on_wake: Callable[[], None]) -> None:
+        try:
+            loop = asyncio.get_running_loop()
+        except RuntimeError:
+            raise RuntimeError("tidings can await only in asyncio; under trio, use a Member on a thread") from None
+        key = (os.getpid(), id(loop))
+        self._wakeups = _loops.get(key) or _loops.setdefault(key, _LoopWakeups(loop))
+        self._number = next(_numbers) % 2**32
+        self._wakeups.callbacks[self._number] = on_wake
+
+    def poll(self, task: Task) -> list[Any]:
+        """A list with the result, which is empty while there is none."""
+        return task.poll(self._wakeups.native, self._number)
+
+    def close(self) -> None:
+        del self._wakeups.callbacks[self._number]
+
+
 async def wait_async(task: Task) -> Any:
     """Lets the running event loop work on the task until it has ended. Cancelling this cancels the task."""
+    woken = asyncio.Event()
     try:
-        loop = asyncio.get_running_loop()
-    except RuntimeError:
-        task.cancel()
-        raise RuntimeError("tidings can await only in asyncio; under trio, use a Member on a thread") from None
-    tasks = _loops.get(loop) or _loops.setdefault(loop, _LoopTasks(loop))
-    number = next(_numbers) % 2**32
-    woken = tasks.woken[number] = asyncio.Event()
-    try:
-        while not (result := task.poll(tasks.wakeups, number)):
-            await woken.wait()
-            woken.clear()
+        with contextlib.closing(LoopWait(woken.set)) as waiting:
+            while not (result := waiting.poll(task)):
+                await woken.wait()
+                woken.clear()
         return result[0]
     finally:
         task.cancel()
-        tasks.remove(number)
 
 
 def in_background(work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:

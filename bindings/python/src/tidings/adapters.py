@@ -1,6 +1,8 @@
 """The rules of calls by name. With these and `Service.call`, an adapter for a further HTTP client is a few lines."""
 
+import functools
 import math
+import os
 import time
 from collections.abc import Iterable
 from typing import TypedDict
@@ -17,6 +19,10 @@ __all__ = ["CONNECT_TIMEOUT", "RequestOptions", "ServiceNames", "request_options
 CONNECT_TIMEOUT: float = process().root.call("connect_timeout")
 """After this time without a connection, another instance should get the call."""
 
+_DEFAULT_PORTS = {"http": 80, "ws": 80, "https": 443, "wss": 443}
+# A program may call any number of hosts. Opening a service anew only takes longer.
+_REMEMBERED_HOSTS_MAX = 256
+
 
 class RequestOptions(TypedDict):
     idempotent: bool
@@ -27,7 +33,7 @@ class ServiceNames:
     """Says which hosts are services: those without a dot, except `localhost`.
 
     `services` are those with options, and those whose name has a dot or a capital letter. `pass_through` names hosts
-    without a dot that are no services.
+    without a dot that are no services. While the variable `TIDINGS_PASS_THROUGH` is true, no host is a service.
     """
 
     def __init__(self, member: BaseMember, services: Iterable[Service] = (), pass_through: Iterable[str] = ()) -> None:
@@ -37,7 +43,7 @@ class ServiceNames:
             raise TypeError(f"pass a Member or an AsyncMember first, not {type(member).__name__}")
         if isinstance(services, Service):
             raise TypeError("services must be a list; put the service in brackets")
-        self._member = member
+        self._by_default = functools.lru_cache(_REMEMBERED_HOSTS_MAX)(functools.partial(_service_of, member))
         self._named: dict[str, Service | None] = {}
         for service in services:
             if isinstance(service, str):
@@ -47,18 +53,16 @@ class ServiceNames:
 
     def find(self, scheme: str, host: str | None, port: int | None) -> Service | None:
         """The service of a URL; `None` if the request passes through to the network."""
-        default_port = {"http": 80, "ws": 80, "https": 443, "wss": 443}.get(scheme)
+        default_port = _DEFAULT_PORTS.get(scheme)
         if not host or not default_port or port not in (None, default_port):
             return None
-        if host in self._named:
-            return self._named[host]
-        return self._member.service(host) if process().root.call("is_service_name", host) else None
+        service = self._named[host] if host in self._named else self._by_default(host)
+        return None if service is None or _is_passing_through() else service
 
 
 def request_options(method: str, body_bytes: int | None) -> RequestOptions:
     """The arguments of `Service.call` for a request, with those of `call_options`. A streamed body has no size."""
-    is_repeatable = process().root.call("is_repeatable", method, body_bytes, is_idempotent.get())
-    return {"idempotent": is_repeatable, "key": call_key.get()}
+    return {"idempotent": _is_repeatable(method, body_bytes, is_idempotent.get()), "key": call_key.get()}
 
 
 def shortest_timeout(*timeouts: float | None) -> float | None:
@@ -68,3 +72,18 @@ def shortest_timeout(*timeouts: float | None) -> float | None:
     """
     shortest = min(one for one in (*timeouts, max(attempt_ends_at.get() - time.monotonic(), 1e-6)) if one is not None)
     return shortest if shortest < math.inf else None
+
+
+@functools.lru_cache(typed=True)
+def _is_repeatable(method: str, body_bytes: int | None, idempotent: bool | None) -> bool:
+    return bool(process().root.call("is_repeatable", method, body_bytes, idempotent))
+
+
+def _service_of(member: BaseMember, host: str) -> Service | None:
+    return member.service(host) if process().root.call("is_service_name", host) else None
+
+
+def _is_passing_through() -> bool:
+    """Tests change the variable at any time."""
+    switch = os.environ.get("TIDINGS_PASS_THROUGH")
+    return switch is not None and process().root.call("is_passing_through", switch)

@@ -10,9 +10,11 @@ from tidings.adapters import ServiceNames, request_options
 
 __all__ = ["ByName", "NoInstanceError"]
 
+if not hasattr(aiohttp, "ClientHandlerType"):
+    raise ImportError(f"tidings.aiohttp needs aiohttp 3.13 or newer, not {aiohttp.__version__}")
+
 # An older pool would let a service use a connection that has the certificate of another.
-if "server_hostname" not in getattr(aiohttp.client_reqrep.ConnectionKey, "_fields", ()):
-    raise ImportError(f"tidings.aiohttp needs aiohttp 3.14.5 or newer, not {aiohttp.__version__}")
+_POOLS_BY_TLS_NAME = "server_hostname" in getattr(aiohttp.client_reqrep.ConnectionKey, "_fields", ())
 
 
 class NoInstanceError(aiohttp.ClientConnectionError, tidings.NoInstanceError):
@@ -35,7 +37,11 @@ class ByName:
         url = request.url
         if not (service := self._names.find(url.scheme, url.host, url.port)):
             return await send(request)
-        request.server_hostname = request.server_hostname or url.host
+        if request.is_ssl():
+            if not _POOLS_BY_TLS_NAME:
+                needed = f"aiohttp 3.14.5 or newer, not {aiohttp.__version__}"
+                raise tidings.RefusedError(f"a call to {url.host!r} with TLS needs {needed}; upgrade it, or use http")
+            request.server_hostname = request.server_hostname or url.host
         request.proxy = None
 
         async def attempt(address: str) -> aiohttp.ClientResponse:
@@ -43,14 +49,22 @@ class ByName:
             request.url = url.with_host(host.strip("[]")).with_port(int(port))
             return await send(request)
 
-        body = request.body or aiohttp.BytesPayload(b"")
-        options = request_options(request.method, body.size if isinstance(body, aiohttp.BytesPayload) else None)
+        options = request_options(request.method, _size_of(request.body))
         try:
-            return await service.call_async(attempt, outcome=_outcome, discard=aiohttp.ClientResponse.close, **options)
+            return await service.call_async(
+                attempt, outcome=_outcome, discard=aiohttp.ClientResponse.close, uses_anyio=False, **options
+            )
         except tidings.NoInstanceError as error:
             raise NoInstanceError(str(error)) from None
         finally:
             request.url = url
+
+
+def _size_of(body: object) -> int | None:
+    """A stream has no size."""
+    if not body:
+        return 0
+    return body.size if isinstance(body, aiohttp.BytesPayload) else None
 
 
 def _outcome(result: aiohttp.ClientResponse | Exception) -> tidings.Outcome | None:

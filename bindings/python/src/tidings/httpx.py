@@ -14,7 +14,7 @@ from typing import cast
 import httpx
 
 import tidings
-from tidings._httpx import Adapter
+from tidings._httpx import Adapter, Transports
 from tidings.adapters import ServiceNames
 
 __all__ = ["AsyncTransport", "NoInstanceError", "Transport"]
@@ -31,6 +31,7 @@ class Transport(httpx.BaseTransport):
     """For `httpx.Client(transport=Transport(member))`. `ServiceNames` describes `services` and `pass_through`.
 
     `transport` sends all requests: give it the settings for TLS and for connections, which the client then ignores.
+    Without it, requests that are not by name use the proxies of the environment.
     """
 
     def __init__(
@@ -42,13 +43,14 @@ class Transport(httpx.BaseTransport):
         transport: httpx.BaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transport = transport or httpx.HTTPTransport()
+        self._transports = Transports(httpx.Client, transport)
 
     def handle_request(self, request: httpx.Request) -> httpx.Response:
-        return cast(httpx.Response, _adapter.send(self._names, self._transport, request))
+        return cast(httpx.Response, _adapter.send(self._names, self._transports, request))
 
     def close(self) -> None:
-        self._transport.close()
+        for transport in self._transports.all:
+            transport.close()
 
 
 class AsyncTransport(httpx.AsyncBaseTransport):
@@ -63,10 +65,11 @@ class AsyncTransport(httpx.AsyncBaseTransport):
         transport: httpx.AsyncBaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transport = transport or httpx.AsyncHTTPTransport()
+        self._transports = Transports(httpx.AsyncClient, transport)
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
-        return cast(httpx.Response, await _adapter.send_async(self._names, self._transport, request))
+        return cast(httpx.Response, await _adapter.send_async(self._names, self._transports, request))
 
     async def aclose(self) -> None:
-        await self._transport.aclose()
+        for transport in self._transports.all:
+            await transport.aclose()

@@ -6,7 +6,7 @@ from typing import cast
 import httpx2
 
 import tidings
-from tidings._httpx import Adapter
+from tidings._httpx import Adapter, Transports
 from tidings.adapters import ServiceNames
 
 __all__ = ["AsyncTransport", "NoInstanceError", "Transport"]
@@ -23,6 +23,7 @@ class Transport(httpx2.BaseTransport):
     """For `httpx2.Client(transport=Transport(member))`. `ServiceNames` describes `services` and `pass_through`.
 
     `transport` sends all requests: give it the settings for TLS and for connections, which the client then ignores.
+    Without it, requests that are not by name use the proxies of the environment.
     """
 
     def __init__(
@@ -34,13 +35,14 @@ class Transport(httpx2.BaseTransport):
         transport: httpx2.BaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transport = transport or httpx2.HTTPTransport()
+        self._transports = Transports(httpx2.Client, transport)
 
     def handle_request(self, request: httpx2.Request) -> httpx2.Response:
-        return cast(httpx2.Response, _adapter.send(self._names, self._transport, request))
+        return cast(httpx2.Response, _adapter.send(self._names, self._transports, request))
 
     def close(self) -> None:
-        self._transport.close()
+        for transport in self._transports.all:
+            transport.close()
 
 
 class AsyncTransport(httpx2.AsyncBaseTransport):
@@ -55,10 +57,11 @@ class AsyncTransport(httpx2.AsyncBaseTransport):
         transport: httpx2.AsyncBaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transport = transport or httpx2.AsyncHTTPTransport()
+        self._transports = Transports(httpx2.AsyncClient, transport)
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        return cast(httpx2.Response, await _adapter.send_async(self._names, self._transport, request))
+        return cast(httpx2.Response, await _adapter.send_async(self._names, self._transports, request))
 
     async def aclose(self) -> None:
-        await self._transport.aclose()
+        for transport in self._transports.all:
+            await transport.aclose()

@@ -75,13 +75,13 @@ class Adapter(requests.adapters.HTTPAdapter):
             moved.headers.setdefault("Host", url.host)
             # A redirect adds it, but this request goes to no proxy.
             moved.headers.pop("Proxy-Authorization", None)
+            moved.by_name = request
             moved.tls_name = url.host if url.scheme == "https" else None
             limits = (shortest_timeout(connect, CONNECT_TIMEOUT if is_small else None), shortest_timeout(read))
-            raw = send(moved, stream, limits, verify, cert).raw
+            response = send(moved, stream, limits, verify, cert)
             if limits[1] != read:
-                _set_timeout_of_body(raw, read)
-            # Cookies and redirects belong to the name.
-            return self.build_response(request, raw)
+                _set_timeout_of_body(response.raw, read)
+            return response
 
         options = request_options(request.method, body_bytes)
         try:
@@ -90,6 +90,10 @@ class Adapter(requests.adapters.HTTPAdapter):
             raise NoInstanceError(str(error), request=request) from None
         except TimeoutError as error:
             raise requests.ReadTimeout(str(error), request=request) from None
+
+    def build_response(self, req: Any, resp: Any) -> requests.Response:
+        """Cookies and redirects belong to the name."""
+        return super().build_response(getattr(req, "by_name", req), resp)
 
     def build_connection_pool_key_attributes(self, request: Any, verify: Any, cert: Any = None) -> Any:
         host, pool = super().build_connection_pool_key_attributes(request, verify, cert)
