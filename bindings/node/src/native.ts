@@ -32,7 +32,9 @@ if (!existsSync(file)) {
   throw new Error(`this package of tidings was not built for ${platform}; run "npm pack" for it on such a machine`);
 }
 
-export const native: { root(): NativeObject; Wakeups: new () => Wakeups } = require(file);
+export const native: { root(): NativeObject; Wakeups: new () => Wakeups } =
+  // Tools that trace the files of a program, as Next.js does, can follow only a path that is written out here.
+  require(`${__dirname}/tidings.${process.platform}-${process.arch}.node`);
 export const root = native.root();
 
 export function call<Result>(object: NativeObject, method: string, ...values: unknown[]): Result {
