@@ -9,7 +9,7 @@ import { ConnectionPool } from "./connection-pool.js";
 import { warnOfUnknown } from "./log.js";
 import type { Member } from "./member.js";
 import { serviceNames, type NameOptions } from "./names.js";
-import { SERVICE_OPTIONS } from "./service.js";
+import { SERVICE_OPTIONS, type Service } from "./service.js";
 import { ServiceSocket } from "./service-socket.js";
 
 export type ByNameAgent<Agent> = Agent & {
@@ -20,10 +20,16 @@ export type ByNameAgent<Agent> = Agent & {
 /** The hooks of an agent, which the types of Node.js 20 lack. */
 interface AgentHooks {
   createConnection(options: https.RequestOptions, callback: unknown): Duplex;
-  keepSocketAlive(socket: Duplex): boolean;
   getName(options: https.RequestOptions): string;
   destroy(): void;
 }
+
+/** The agent's copy of a request's options keeps its service, because `TIDINGS_PASS_THROUGH` can change meanwhile. */
+const SERVICE = Symbol("service");
+type Request = https.RequestOptions & { [SERVICE]?: Service | null };
+
+/** The options of Node's global agents. Without a timeout, an agent ignores how long a server keeps a connection. */
+const AS_GLOBAL_AGENT = { keepAlive: true, timeout: 5000 };
 
 /** An agent for `http.get("http://payments/orders", { agent })`, with the rules of `byName`. */
 export function httpAgent(member: Member, options: NameOptions & http.AgentOptions = {}): ByNameAgent<http.Agent> {
@@ -46,10 +52,16 @@ function agentByName<Agent>(member: Member, options: NameOptions & https.AgentOp
   const serviceOf = serviceNames(member, { services, passThrough });
   const pool = new ConnectionPool(hasTls, ofAgent.maxFreeSockets);
   const Base = (hasTls ? https.Agent : http.Agent) as unknown as new (options: https.AgentOptions) => AgentHooks;
+  const serviceFor = (request: Request): Service | null => {
+    if (request[SERVICE] !== undefined) return request[SERVICE];
+    const hasDefaultPort = Number(request.port) === (hasTls ? 443 : 80) && !request.socketPath;
+    request[SERVICE] = (hasDefaultPort && serviceOf(String(request.host).toLowerCase())) || null;
+    return request[SERVICE];
+  };
 
   class ByName extends Base {
     constructor(private readonly marks: CallOptions) {
-      super({ keepAlive: true, ...ofAgent });
+      super({ ...AS_GLOBAL_AGENT, ...ofAgent });
     }
 
     with(more: CallOptions): ByName {
@@ -58,14 +70,13 @@ function agentByName<Agent>(member: Member, options: NameOptions & https.AgentOp
     }
 
     override createConnection(request: https.RequestOptions, callback: unknown): Duplex {
-      const hasDefaultPort = Number(request.port) === (hasTls ? 443 : 80) && !request.socketPath;
-      const service = hasDefaultPort && serviceOf(String(request.host).toLowerCase());
+      const service = serviceFor(request);
       if (!service) return super.createConnection(request, callback);
       return new ServiceSocket({ service, marks: this.marks, pool, request, name: this.getName(request) });
     }
 
-    override keepSocketAlive(socket: Duplex): boolean {
-      return !(socket instanceof ServiceSocket) && super.keepSocketAlive(socket);
+    override getName(request: https.RequestOptions = {}): string {
+      return serviceFor(request) ? `${super.getName(request)} by name` : super.getName(request);
     }
 
     override destroy(): void {

@@ -1,26 +1,32 @@
 // Lets `fetch` and undici call services by name.
 
-import { Agent, Dispatcher, getGlobalDispatcher } from "undici";
+import type { Agent, Dispatcher } from "undici";
 
 import type { CallOptions } from "./calls.js";
-import { send } from "./exchange.js";
-import { withNewMethods } from "./handler.js";
+import { Exchange } from "./exchange.js";
+import { BY_NAME, GlobalDispatcher } from "./global-dispatcher.js";
+import { instanceAgent } from "./instance-agent.js";
 import { warnOfUnknown } from "./log.js";
 import type { Member } from "./member.js";
-import { CONNECT_TIMEOUT, serviceNames, type NameOptions, type ServiceNames } from "./names.js";
+import { serviceNames, type NameOptions, type ServiceNames } from "./names.js";
+import { withSingleLength } from "./request.js";
+import { undici } from "./undici.js";
 
 export interface ByNameOptions extends NameOptions {
   /** The settings for the connections to instances, such as `connect: { ca }` or `headersTimeout`. */
   agent?: Agent.Options;
-  /** It gets all other requests; by default the dispatcher that is global now. */
+  /** It gets all other requests; by default the dispatcher that is global at the time of the request. */
   others?: Dispatcher;
 }
 
 interface Routes {
   serviceOf: ServiceNames;
   agent: Agent;
-  others: Dispatcher;
+  others: Dispatcher | GlobalDispatcher;
 }
+
+/** Clients read these from their dispatcher. With the first, `fetch` shows a `MockAgent` the body. */
+const OF_OTHERS = ["isMockActive", "webSocketOptions", "eventSourceOptions"];
 
 /** The types of Node.js describe the `dispatcher` of `fetch` with a copy of undici's types, so this is both. */
 export type ByNameDispatcher = Dispatcher &
@@ -32,7 +38,8 @@ export type ByNameDispatcher = Dispatcher &
 /**
  * A dispatcher for `fetch("http://payments/orders", { dispatcher })`, with balancing, ejection and retries.
  *
- * A host without a dot and without a port is a service, except `localhost`. All other requests pass through.
+ * A host without a dot and without a port is a service, except `localhost`. All other requests pass through,
+ * and so do those by name while `TIDINGS_PASS_THROUGH` is on.
  *
  * A request is sent again if it has reached no instance. A request that is safe to repeat is also sent again after an
  * error or a status of 500 or more, and when its instance's member is lost. Those are GET, HEAD, OPTIONS, PUT and
@@ -40,42 +47,55 @@ export type ByNameDispatcher = Dispatcher &
  */
 export function byName(member: Member, options: ByNameOptions = {}): ByNameDispatcher {
   warnOfUnknown("byName", options, ["services", "passThrough", "agent", "others"]);
-  const { others = getGlobalDispatcher() } = options;
+  const { others = new GlobalDispatcher() } = options;
   const serviceOf = serviceNames(member, options);
-  const agent = new Agent({ connectTimeout: CONNECT_TIMEOUT, ...options.agent });
+  const agent = instanceAgent(options.agent);
   return new ByName({ serviceOf, agent, others }, {}) as unknown as ByNameDispatcher;
 }
 
-class ByName extends Dispatcher {
-  readonly #routes: Routes;
-  readonly #marks: CallOptions;
+// `compose` returns a proxy, through which private fields cannot be read.
+class ByName extends undici.Dispatcher {
+  readonly [BY_NAME] = true;
 
-  constructor(routes: Routes, marks: CallOptions) {
+  constructor(
+    private readonly routes: Routes,
+    private readonly marks: CallOptions,
+  ) {
     super();
-    this.#routes = routes;
-    this.#marks = marks;
   }
 
   with(more: CallOptions): ByName {
     warnOfUnknown("with", more, ["idempotent", "key"]);
-    return new ByName(this.#routes, { ...this.#marks, ...more });
+    return new ByName(this.routes, { ...this.marks, ...more });
   }
 
-  override dispatch(request: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
-    const { serviceOf, agent, others } = this.#routes;
+  override dispatch(given: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
+    const { serviceOf, agent, others } = this.routes;
+    const request = withSingleLength(given);
     const origin = new URL(request.origin ?? "");
     const service = origin.port === "" && serviceOf(origin.hostname);
     if (!service) return others.dispatch(request, handler);
-    void send({ service, origin, request, marks: this.#marks, agent }, withNewMethods(handler));
+    void new Exchange(undici.withOldMethods(handler)).send({ service, origin, request, marks: this.marks, agent });
     return true;
   }
 
   // Both also take a callback.
   override close(...values: unknown[]): Promise<void> {
-    return Reflect.apply(this.#routes.agent.close, this.#routes.agent, values);
+    return Reflect.apply(this.routes.agent.close, this.routes.agent, values);
   }
 
   override destroy(...values: unknown[]): Promise<void> {
-    return Reflect.apply(this.#routes.agent.destroy, this.#routes.agent, values);
+    return Reflect.apply(this.routes.agent.destroy, this.routes.agent, values);
+  }
+
+  static {
+    for (const name of OF_OTHERS) {
+      Object.defineProperty(this.prototype, name, {
+        get(this: ByName) {
+          const { others } = this.routes;
+          return others instanceof GlobalDispatcher ? others.property(name) : Object(others)[name];
+        },
+      });
+    }
   }
 }

@@ -1,8 +1,8 @@
 // The retry loop. The native module decides on each attempt, and a function of the user makes it.
 
-import { call, type NativeObject } from "./native.js";
+import { call, type NativeObject, type Task } from "./native.js";
 import type { Abortable, Data, Outcome } from "./types.js";
-import { run } from "./waiting.js";
+import { PendingTask } from "./waiting.js";
 
 export type Attempt<Result> = (address: string, signal: AbortSignal) => Promise<Result>;
 
@@ -33,42 +33,108 @@ function hasNotConnected(error: unknown): boolean {
   return isOfHandshake || code === "UND_ERR_CONNECT_TIMEOUT" || /^(connect|getaddrinfo)$/.test(syscall);
 }
 
+/** @internal Says how an attempt has ended. Only the first report counts. */
+export type Report = (outcome: Outcome) => void;
+
+/** A further attempt, or `null` if the result of the last one stands. */
+type Begun = [address: string, report: NativeObject] | null;
+
+interface Abandonable {
+  /** The caller will not get the result of this attempt. */
+  abandon(reason?: unknown): void;
+}
+
+/** @internal The attempts of one call. It uses no `AbortSignal`, which would cost more than all the rest. */
+export class RetriedCall<Made extends Abandonable> {
+  /** The attempt whose result stands. */
+  readonly last: Promise<Made>;
+  #made: Made | undefined;
+  #next: PendingTask<Begun> | undefined;
+  #aborted: { reason: unknown } | undefined;
+
+  constructor(
+    service: NativeObject,
+    idempotent: boolean,
+    key: Data | undefined,
+    begin: (address: string, report: Report) => Made,
+  ) {
+    this.last = this.#run(call(service, "exchange", idempotent, key), begin);
+  }
+
+  abort(reason: unknown): void {
+    this.#aborted = { reason };
+    this.#next?.reject(reason);
+    this.#abandon(reason);
+  }
+
+  async #run(exchange: NativeObject, begin: (address: string, report: Report) => Made): Promise<Made> {
+    const start = (): Task<Begun> => call(exchange, "next");
+    this.#next = new PendingTask(start);
+    this.#next.poll();
+    try {
+      for (let isFirst = true; ; isFirst = false) {
+        const begun: Begun = await this.#next.result;
+        if (this.#aborted) throw this.#aborted.reason;
+        if (!begun) return this.#made as Made;
+        const [address, report] = begun;
+        const next = new PendingTask(start);
+        this.#next = next;
+        // Watching for a timeout or a lost member is costly, and most calls end before it matters.
+        if (isFirst) next.pollSoon();
+        else next.poll();
+        this.#abandon();
+        this.#made = begin(address, (outcome) => (call(report, "finish", outcome) ? next.resolve(null) : next.poll()));
+      }
+    } catch (error) {
+      call(exchange, "close");
+      this.#abandon();
+      throw error;
+    }
+  }
+
+  #abandon(reason?: unknown): void {
+    const made = this.#made;
+    this.#made = undefined;
+    made?.abandon(reason);
+  }
+}
+
 /** @internal */
 export async function callWithRetries<Result>(
   service: NativeObject,
   attempt: Attempt<Result>,
   { idempotent = false, key, signal, outcome = () => "succeeded", errorOutcome = outcomeOfError }: RetryOptions<Result>,
 ): Promise<Result> {
-  const make = async ([address, report]: [string, NativeObject], abandoned: AbortSignal): Promise<Result> => {
+  const make = async (address: string, report: Report, abandoned: AbortSignal): Promise<Result> => {
     try {
       const result = await (async () => attempt(address, abandoned))().catch((error: unknown) => {
-        call(report, "finish", errorOutcome(error));
+        report(errorOutcome(error));
         throw error;
       });
-      call(report, "finish", outcome(result));
+      report(outcome(result));
       return result;
     } finally {
-      // Only the first report counts. This one ends the call if judging has thrown.
-      call(report, "finish", "succeeded");
+      // This ends the call if judging has thrown.
+      report("succeeded");
     }
   };
-  const exchange = call<NativeObject>(service, "exchange", idempotent, key);
-  const next = (): Promise<[string, NativeObject] | null> => run(exchange, "next", [], { signal });
-  let abandon: AbortController | undefined;
-  let last: Promise<Result> | undefined;
+  signal?.throwIfAborted();
+  const retried = new RetriedCall(service, idempotent, key, (address, report) => {
+    const abandoning = new AbortController();
+    const result = make(address, report, abandoning.signal);
+    // The caller gets only the error of the last attempt.
+    result.catch(() => {});
+    return { result, abandon: () => abandoning.abort() };
+  });
+  const abort = (): void => retried.abort(signal?.reason);
+  signal?.addEventListener("abort", abort);
   try {
-    for (let begun = await next(); begun; begun = await next()) {
-      abandon?.abort();
-      abandon = new AbortController();
-      last = make(begun, abandon.signal);
-      // The caller gets only the error of the last attempt.
-      last.catch(() => {});
-    }
-    return await (last as Promise<Result>);
+    const { result } = await retried.last;
+    return await result;
   } catch (error) {
-    abandon?.abort();
+    retried.abort(error);
     throw error;
   } finally {
-    call(exchange, "close");
+    signal?.removeEventListener("abort", abort);
   }
 }

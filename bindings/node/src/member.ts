@@ -1,6 +1,7 @@
 // Starts a member, and has its methods.
 
 import { log, readLog } from "./log.js";
+import { clearTimeout, setTimeout } from "./main-context.js";
 import { call, root, seconds, type NativeObject, type Task } from "./native.js";
 import { DRAIN_TIMEOUT, Registration } from "./registration.js";
 import { Service, type ServiceOptions } from "./service.js";
@@ -32,7 +33,7 @@ const LEAVE_SECONDS_MAX = 10;
 /** @internal They stay here until they leave, so that the garbage collector ends no member. */
 export const running = new Set<NativeObject>();
 
-process.on("exit", () => {
+function leaveAtExit(): void {
   for (const member of running) {
     try {
       call<Task<null>>(member, "leave").wait(LEAVE_SECONDS_MAX);
@@ -40,7 +41,7 @@ process.on("exit", () => {
       // It has stopped by itself, and the log has said why.
     }
   }
-});
+}
 
 /**
  * A member of the cluster. It runs on a thread of its own, does not keep the process running, and leaves at its exit.
@@ -55,6 +56,7 @@ export class Member {
     this.#native = native;
     this.name = call(native, "name");
     running.add(native);
+    if (process.listenerCount("exit", leaveAtExit) === 0) process.on("exit", leaveAtExit);
     void run(native, "watch_loop", [], { isBackground: true });
   }
 

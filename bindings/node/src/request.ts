@@ -8,7 +8,6 @@ import type { Dispatcher } from "undici";
 import { call, root } from "./native.js";
 
 type Request = Dispatcher.DispatchOptions;
-type Header = [name: string, value: string];
 type Body = Request["body"];
 
 export interface RequestBody {
@@ -21,16 +20,31 @@ export interface RequestBody {
   isBroken(): boolean;
 }
 
-/** The `Host` header, and so the name in a certificate, is that of the service. */
-export function headersOf({ headers }: Request, service: string): Header[] {
-  const given = entriesOf(headers ?? {});
-  const all = given.flatMap(([name, values]) => [values ?? []].flat().map((value): Header => [name, String(value)]));
-  return valueOf(all, "host") === undefined ? [...all, ["host", service]] : all;
+/** The `fetch` of Node.js before 26 repeats a given length, as in "3, 3", which a newer undici refuses. */
+export function withSingleLength(request: Request): Request {
+  const headers = Object(request.headers);
+  for (const name of Object.keys(headers)) {
+    const length = name.toLowerCase() === "content-length" && /^(\d+), \1$/.exec(headers[name])?.[1];
+    if (length) return { ...request, headers: { ...headers, [name]: length } };
+  }
+  return request;
+}
+
+/** Names and values in turn. The `Host` header, and so the name in a certificate, is that of the service. */
+export function headersOf({ headers }: Request, service: string): string[] {
+  const all: string[] = [];
+  for (const [name, values] of entriesOf(headers ?? {})) {
+    for (const value of Array.isArray(values) ? values : [values]) {
+      if (value !== undefined && value !== null) all.push(name, String(value));
+    }
+  }
+  if (valueOf(all, "host") === undefined) all.push("host", service);
+  return all;
 }
 
 /** `fetch` passes every body as a stream. A short one is read now, if the request may be repeated. */
-export async function bodyOf(request: Request, headers: Header[], isKept: boolean): Promise<RequestBody> {
-  const body: unknown = request.body ?? null;
+export async function bodyOf(request: Request, headers: string[], isKept: boolean): Promise<RequestBody> {
+  const body: unknown = encoded(request.body ?? null, headers);
   if (body === null || typeof body === "string" || isUint8Array(body)) {
     return whole(body, Buffer.byteLength(body ?? ""));
   }
@@ -42,6 +56,16 @@ export async function bodyOf(request: Request, headers: Header[], isKept: boolea
     return whole(data, data.length);
   }
   return streamed(body);
+}
+
+/** While a `MockAgent` is global, `fetch` passes a form itself, with the type of an encoding that it has dropped. */
+function encoded(body: unknown, headers: string[]): unknown {
+  if (Object(body)[Symbol.toStringTag] !== "FormData") return body;
+  const type = valueOf(headers, "content-type");
+  if (!type?.includes("boundary=")) return body;
+  const response = new Response(body as FormData);
+  headers[headers.indexOf(type)] = String(response.headers.get("content-type"));
+  return response.body;
 }
 
 function whole(body: Body, bytes: number | null): RequestBody {
@@ -71,8 +95,8 @@ function entriesOf(headers: object): [string, unknown][] {
   return Symbol.iterator in headers ? [...(headers as Iterable<[string, unknown]>)] : Object.entries(headers);
 }
 
-function valueOf(headers: Header[], name: string): string | undefined {
-  return headers.find(([one]) => one.toLowerCase() === name)?.[1];
+function valueOf(headers: string[], name: string): string | undefined {
+  return headers.find((_, at) => at % 2 === 1 && headers[at - 1].toLowerCase() === name);
 }
 
 function isAsyncIterable(body: unknown): body is AsyncIterable<unknown> {

@@ -5,6 +5,7 @@ import { Server } from "node:net";
 
 import { TidingsError } from "./errors.js";
 import { log } from "./log.js";
+import { clearTimeout, setTimeout } from "./main-context.js";
 import type { Member } from "./member.js";
 import { call, type NativeObject } from "./native.js";
 import { DRAIN_TIMEOUT, Registration } from "./registration.js";

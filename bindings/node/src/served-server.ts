@@ -6,6 +6,7 @@ import type { Server as HttpServer, ServerResponse } from "node:http";
 import type { Http2Session } from "node:http2";
 import { Server, type AddressInfo, type Socket } from "node:net";
 
+import { clearInterval, mainGlobal, setImmediate, setInterval } from "./main-context.js";
 import type { Served } from "./serve.js";
 import { endsWithin } from "./waiting.js";
 
@@ -56,6 +57,7 @@ export class ServedServer implements Served {
     if (this.closed.aborted) return true;
     // The `close` of an HTTP server would also cut its idle connections.
     if (this.#server.listening) Server.prototype.close.call(this.#server);
+    const { performance } = mainGlobal;
     const idleUntil = performance.now() + (isAddressShared ? Math.min(SHARED_IDLE_TIME, timeout / 2) : 0);
     const closeUnused = (): void => {
       // This sends GOAWAY, and lets the open streams finish.

@@ -4,6 +4,7 @@ import type { Address, Cluster, Worker } from "node:cluster";
 import { on } from "node:events";
 
 import { log } from "./log.js";
+import { setTimeout } from "./main-context.js";
 import type { Served } from "./serve.js";
 import { endsWithin } from "./waiting.js";
 

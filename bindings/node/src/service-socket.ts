@@ -5,14 +5,15 @@
 
 import type { RequestOptions } from "node:https";
 import type { Socket } from "node:net";
-import { Duplex, finished } from "node:stream";
+import { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 
-import type { CallOptions } from "./calls.js";
+import { RetriedCall, type CallOptions, type Report } from "./calls.js";
 import type { ConnectionPool } from "./connection-pool.js";
+import { clearTimeout, nextTick, setTimeout } from "./main-context.js";
 import { isRepeatable } from "./names.js";
-import { HEAD_BYTES_MAX, readStatus, statusOf } from "./response-status.js";
 import type { Service } from "./service.js";
+import { SocketAttempt } from "./socket-attempt.js";
 
 const ADDRESSES = ["remoteAddress", "remotePort", "remoteFamily", "localAddress", "localPort"];
 const OF_CONNECTION = [...ADDRESSES, "bytesRead", "bytesWritten", "authorized"];
@@ -26,18 +27,12 @@ interface Route {
   name: string;
 }
 
-interface Answer {
-  key: string;
-  socket: Socket;
-  first: Buffer;
-}
-
 /** @internal */
 export class ServiceSocket extends Duplex {
   readonly connecting = false;
   timeout = 0;
   readonly #route: Route;
-  readonly #ending = new AbortController();
+  #call: RetriedCall<SocketAttempt> | undefined;
   /** What the next attempt has to send; nothing between two requests. */
   #kept: Buffer[] | undefined;
   #isRepeatable = false;
@@ -46,21 +41,19 @@ export class ServiceSocket extends Duplex {
   #hasContinued = false;
   /** The timeout while there is no connection. */
   #connectTimer: NodeJS.Timeout | undefined;
-  readonly #onTimeout = (): unknown => this.emit("timeout");
 
   constructor(route: Route) {
     super({ allowHalfOpen: false });
     this.#route = route;
+    this.timeout = route.request.timeout ?? 0;
     route.pool.users.add(this);
-    this.setTimeout(route.request.timeout ?? 0);
   }
 
   override _write(chunk: Buffer, _: unknown, done: () => void): void {
     if (!this.#kept) {
       this.#hasContinued = false;
-      this.#connectTimer?.refresh();
       this.#kept = [];
-      this.#call(chunk).catch((error) => this.destroy(error));
+      this.#send(chunk).catch((error) => this.destroy(error));
     }
     if (this.#isRepeatable || !this.#connection) this.#kept.push(chunk);
     if (this.#connection) this.#connection.write(chunk, () => done());
@@ -72,7 +65,7 @@ export class ServiceSocket extends Duplex {
   }
 
   override _read(): void {
-    if (this.#connection?.listenerCount("data")) this.#connection.resume();
+    this.#connection?.resume();
   }
 
   override _final(done: () => void): void {
@@ -83,79 +76,77 @@ export class ServiceSocket extends Duplex {
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     clearTimeout(this.#connectTimer);
     this.#route.pool.users.delete(this);
-    if (this.#kept) this.#ending.abort();
-    this.#connection?.destroy();
+    this.#call?.abort(error);
     done(error);
   }
 
   /** Node.js writes the whole head of a request at once. */
-  async #call(beginning: Buffer): Promise<void> {
-    const { service, marks } = this.#route;
+  async #send(beginning: Buffer): Promise<void> {
+    const { service, marks, pool } = this.#route;
+    pool.users.add(this);
     const head = beginning.toString("latin1", 0, beginning.indexOf("\r\n\r\n"));
     const statedBytes = Number(/^content-length: *(\d+)/im.exec(head)?.[1] ?? 0);
     const bodyBytes = /^transfer-encoding:/im.test(head) ? null : statedBytes;
     this.#isRepeatable = isRepeatable(head.split(" ", 1)[0], bodyBytes, marks.idempotent);
-    const answer = await service.call((address, signal) => this.#attempt(address, signal), {
-      idempotent: this.#isRepeatable,
-      key: marks.key,
-      signal: this.#ending.signal,
-      outcome: ({ first }) => statusOf(first) || "failed",
-      errorOutcome: () => (this.#connection ? "failed" : "refused"),
-    });
+    const begin = (address: string, report: Report): SocketAttempt => this.#attempt(address, report);
+    const call = new RetriedCall(service.native, this.#isRepeatable, marks.key, begin);
+    this.#call = call;
+    // After this, a call mostly has a connection, and needs no timer of its own.
+    await Promise.resolve();
+    this.#timeConnecting();
+    const attempt = await call.last;
     this.#isRepeatable = false;
+    // The request is over, and its connection can be used again. The agent may give this socket to a further request.
+    this.prependOnceListener("free", () => {
+      this.#call = this.#kept = this.#connection = undefined;
+      pool.users.delete(this);
+      if (attempt.hasEnded) this.destroy();
+      attempt.release();
+    });
     // Inside this promise, an exception of the program's listeners would become an error of the socket.
-    process.nextTick(() => this.#passOn(answer));
+    nextTick(() => attempt.passOn(this));
   }
 
-  async #attempt(address: string, signal: AbortSignal): Promise<Answer> {
+  #attempt(address: string, report: Report): SocketAttempt {
     const { pool, request, name } = this.#route;
-    const key = `${address} ${name}`;
     this.#connection = undefined;
-    const socket = pool.take(key) ?? (await pool.connect(address, request, signal));
-    if (signal.aborted) socket.destroy();
-    signal.throwIfAborted();
-    signal.addEventListener("abort", () => socket.destroy());
-    this.#connection = socket.setTimeout(this.timeout).on("timeout", this.#onTimeout);
+    const attempt = new SocketAttempt(report, {
+      onConnect: (socket) => this.#writeKept(socket),
+      onInterim: (head, status) => this.#passOnInterim(head, status),
+      onTimeout: () => this.emit("timeout"),
+    });
+    attempt.begin(pool, address, name, request);
+    this.#timeConnecting();
+    return attempt;
+  }
+
+  #writeKept(socket: Socket): void {
+    this.#connection = socket;
+    this.setTimeout(this.timeout);
     const resumeWriting = this.#resumeWriting;
     this.#resumeWriting = undefined;
     socket.write(Buffer.concat(this.#kept ?? []), () => resumeWriting?.());
-    return { key, socket, first: await readStatus(socket, (head) => this.#passOnInterim(head)) };
   }
 
   /** A program sends its body at each "100 Continue", so it gets only the first. */
-  #passOnInterim(head: Buffer): void {
-    const isContinue = statusOf(head) === 100;
-    if (!(isContinue && this.#hasContinued)) this.push(head);
-    this.#hasContinued ||= isContinue;
+  #passOnInterim(head: Buffer, status: number): void {
+    if (!(status === 100 && this.#hasContinued)) this.push(head);
+    this.#hasContinued ||= status === 100;
   }
 
-  #passOn({ key, socket, first }: Answer): void {
-    const onData = (chunk: Buffer): void => {
-      if (!this.push(chunk) && this.#connection === socket) socket.pause();
-    };
-    const stopWatching = finished(socket, { writable: false }, (error) => {
-      if (error) this.destroy(error);
-      else this.push(null);
-    });
-    // The request is over, and its connection can be used again. The agent may give this socket to a further request.
-    this.prependOnceListener("free", () => {
-      stopWatching();
-      this.#kept = this.#connection = undefined;
-      socket.off("data", onData).off("timeout", this.#onTimeout);
-      this.#route.pool.keep(key, socket, first.toString("latin1", 0, HEAD_BYTES_MAX));
-    });
-    socket.on("data", onData).resume();
-    onData(first);
+  #timeConnecting(): void {
+    if (this.#connection || !this.#call || this.timeout <= 0) return;
+    this.#connectTimer ??= setTimeout(() => this.emit("timeout"), this.timeout).unref();
   }
 
   // The rest is what clients use of a `net.Socket`.
 
   setTimeout(timeout: number, onTimeout?: () => void): this {
     clearTimeout(this.#connectTimer);
+    this.#connectTimer = undefined;
     this.timeout = timeout;
-    this.#connection?.setTimeout(timeout);
-    const unlessConnected = (): unknown => this.#connection ?? this.#onTimeout();
-    this.#connectTimer = timeout > 0 ? setTimeout(unlessConnected, timeout).unref() : undefined;
+    if (this.#connection?.timeout !== timeout) this.#connection?.setTimeout(timeout);
+    this.#timeConnecting();
     return onTimeout ? this[timeout > 0 ? "once" : "off"]("timeout", onTimeout) : this;
   }
 

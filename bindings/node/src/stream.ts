@@ -12,7 +12,7 @@ interface StreamOptions extends WaitOptions {
 
 /** The streams that keep the process running just now. A worker is disconnected so that it ends, and they end then. */
 const endless = new Set<Stream<unknown>>();
-cluster.worker?.once("disconnect", () => endless.forEach((stream) => stream.close()));
+const closeEndless = (): void => endless.forEach((stream) => stream.close());
 
 /**
  * Items that come one after the other. Read them with `for await`, which keeps the process running.
@@ -33,7 +33,9 @@ export class Stream<Item> implements AsyncIterableIterator<Item> {
   async next(): Promise<IteratorResult<Item, undefined>> {
     if (!this.#options.isFinite && !this.#options.isBackground) {
       endless.add(this);
-      if (cluster.worker?.isConnected() === false) this.close();
+      const { worker } = cluster;
+      if (worker?.listenerCount("disconnect", closeEndless) === 0) worker.on("disconnect", closeEndless);
+      if (worker?.isConnected() === false) this.close();
     }
     try {
       const value = await run<Item | null>(this.#native, "next", [], this.#options);

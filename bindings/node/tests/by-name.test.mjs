@@ -63,6 +63,18 @@ test("only a request that is safe to repeat is sent twice", async (t) => {
   }
 });
 
+test("connections are used again after the server has closed one", async (t) => {
+  const [a, ports] = [await member(t, "a"), []];
+  const closeFirst = (response) => {
+    response.shouldKeepAlive = ports.push(response.socket.remotePort) > 1;
+    response.end();
+  };
+  await a.register("web", await server(t, [], closeFirst));
+  const dispatcher = byName(a);
+  for (let n = 0; n < 20; n++) await (await fetch("http://web/", { dispatcher })).text();
+  assert.ok(new Set(ports).size < 10);
+});
+
 test("any request goes on after a refused connection", async (t) => {
   const [a, requests] = [await member(t, "a"), []];
   const port = await server(t, requests, echo);

@@ -4,14 +4,12 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import http from "node:http";
 import https from "node:https";
-import { Readable } from "node:stream";
-import { buffer, text } from "node:stream/consumers";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import axios from "axios";
 import { byName, httpAgent, httpsAgent, setLogger } from "tidings";
-import { Agent } from "undici";
 
+import { CHUNKS, REQUESTS, resultOf, withAxios, withFetch, withHttp } from "./requests.mjs";
 import { eventually, healthy, keyOf, member, script } from "./support.mjs";
 import { digest, webServer } from "./web-server.mjs";
 
@@ -19,25 +17,14 @@ setLogger(() => {});
 
 const CALLS = Number(process.env.CALLS ?? 160);
 const AT_ONCE = 8;
-const CHUNKS = Array.from({ length: 20 }, (_, number) => Buffer.alloc(1e5, number));
 const CERTIFY = "req -x509 -newkey rsa:2048 -nodes -keyout - -subj /CN=a -addext subjectAltName=DNS:localhost,DNS:web";
 const ca = execFileSync("openssl", CERTIFY.split(" "), { stdio: "pipe" });
-const REQUESTS = [
-  ["GET", "/a%20b?c=d%26e", { headers: { "x-own": "1", cookie: "a=1" } }],
-  ["HEAD", "/gzip"],
-  ...["/gzip", "/large", "/cookies", "/error", "/until-close"].map((path) => ["GET", path]),
-  ["POST", "/moved", { body: "tea", headers: { authorization: "secret" } }],
-  ["POST", "/", { body: CHUNKS }],
-  ["POST", "/error", { body: "tea" }],
-  ["GET", "/broken"],
-  ["POST", "/hang-up"],
-  ["GET", "/hang", { timeout: 300 }],
-  ["GET", "/half", { timeout: 1000 }],
-];
-
-const streamed = (body) => (body === CHUNKS ? Readable.from(body) : body);
-const short = (bytes) => (bytes.length > 1000 ? digest(bytes) : bytes.toString("latin1"));
-const resultOf = (call) => call.catch((error) => `${error.name} ${error.code} ${error.cause?.code}`);
+/** The agent of Node's own undici, which the use of `Response` loads. Another version would be no true control. */
+function nodesAgent(options) {
+  void Response;
+  const [older, newer] = [1, 2].map((number) => globalThis[Symbol.for(`undici.globalDispatcher.${number}`)]);
+  return new (newer ?? older).constructor(options);
+}
 
 function agents(a, options, marks) {
   const usual = { keepAlive: true, timeout: 60_000, ca };
@@ -49,33 +36,10 @@ function agents(a, options, marks) {
 const clients = {
   fetch(a, options, marks) {
     const agent = { connect: { ca } };
-    const dispatcher = a ? byName(a, { agent, ...options }).with(marks) : new Agent(agent);
-    return async (method, url, { body, timeout, signal = timeout && AbortSignal.timeout(timeout), headers } = {}) => {
-      const response = await fetch(url, { method, body: streamed(body), duplex: "half", signal, headers, dispatcher });
-      const bytes = Buffer.from(await response.arrayBuffer());
-      return [response.status, response.statusText, [...response.headers], response.redirected, short(bytes)];
-    };
+    return withFetch(a ? byName(a, { agent, ...options }).with(marks) : nodesAgent(agent));
   },
-  axios(...values) {
-    const settings = { proxy: false, validateStatus: null, responseType: "arraybuffer" };
-    const client = axios.create({ ...agents(...values), ...settings });
-    return async (method, url, { body, ...options } = {}) => {
-      const response = await client({ method, url, data: streamed(body), ...options });
-      return [response.status, response.statusText, { ...response.headers }, short(response.data)];
-    };
-  },
-  "http.request"(...values) {
-    const both = agents(...values);
-    return async (method, url, { body, ...options } = {}) => {
-      const [module, agent] = url.startsWith("https") ? [https, both.httpsAgent] : [http, both.httpAgent];
-      const request = module.request(url, { method, agent, ...options });
-      request.on("timeout", () => request.destroy(new RangeError())).on("error", () => {});
-      if (body === CHUNKS) streamed(body).pipe(request);
-      else request.end(body);
-      const [response] = await once(request, "response");
-      return [response.statusCode, response.statusMessage, response.rawHeaders, short(await buffer(response))];
-    };
-  },
+  axios: (...values) => withAxios(agents(...values)),
+  "http.request": (...values) => withHttp(agents(...values)),
 };
 
 async function web(t, a, { id, ...options } = {}) {
