@@ -30,9 +30,11 @@ export class GlobalDispatcher {
     const cameBackFrom: Dispatcher | undefined = Reflect.get(request, BY_NAME);
     if (cameBackFrom) wrappers.add(cameBackFrom);
     const { forOld, forNew } = this.#usable(globals(handler));
-    const isNew = forNew !== undefined && !handler.onConnect;
+    // Node.js 22 has one dispatcher under both keys, which takes only the older handlers.
+    const isNew = forNew !== undefined && forNew !== forOld && !handler.onConnect;
     const next = (isNew ? forNew : forOld) ?? (this.#own ??= new undici.Agent());
-    const marked = { ...request, [BY_NAME]: next };
+    // undici 7 passes the option `dispatcher` on, and undici 8 refuses it.
+    const marked = { ...request, dispatcher: undefined, [BY_NAME]: next };
     return next.dispatch(marked, isNew ? handler : undici.withOldMethods(handler));
   }
 
