@@ -262,6 +262,32 @@ fn a_member_of_the_program_joins_through_its_parent_without_a_seed() {
 }
 
 #[test]
+fn a_member_of_the_program_gets_the_key_file_of_its_parent_but_never_a_key() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let key = tidings::registry::ClusterKey::new([7; 32]).secret_text();
+    let file = dir.path().join("key");
+    std::fs::write(&file, &*key).expect("it is written");
+    std::fs::set_permissions(&file, std::os::unix::fs::PermissionsExt::from_mode(0o600)).expect("it is ours");
+    let members_of_worker = |options: &[&str], variable: (&str, &str), inherited: &[(&str, &str)]| {
+        let mut command = run(options);
+        command.args(["--", "sh", "-c", "echo \"told $TIDINGS_PARENT\"; read line"]).current_dir(&dir);
+        let parent = Process::start(command.env(variable.0, variable.1).stdin(Stdio::piped()));
+        let told = after(&parent, "told ");
+        assert!(!told.contains(key.as_str()));
+        let variables = [&[("TIDINGS_PARENT", &*told), ("TIDINGS_BIND", ANY_PORT)], inherited].concat();
+        let environment = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let builder = tidings::Builder::from_env_copy(&environment, &[].into()).expect("the variables are right");
+        tidings::blocking::Registry::start(builder).expect("it starts").members().len()
+    };
+    // This process is in another directory than the parent.
+    let relative = ("TIDINGS_KEY_FILE", "key");
+    assert_eq!(members_of_worker(&[], relative, &[relative]), 2);
+    let of_same_group = ("TIDINGS_INSECURE", "no");
+    assert_eq!(members_of_worker(&["--key-file", "key"], of_same_group, &[of_same_group]), 2);
+    assert_eq!(members_of_worker(&[], ("TIDINGS_KEY", &key), &[]), 1);
+}
+
+#[test]
 fn only_a_bootstrap_of_the_user_is_kept() {
     const CONFIG: &str = "GRPC_XDS_BOOTSTRAP_CONFIG";
     let told = |variables: &[(&str, &str)]| output(run(&["--", "printenv", CONFIG]).envs(variables.iter().copied())).1;

@@ -8,11 +8,14 @@ use serde::{Deserialize, Serialize};
 use tidings_core::records::MemberTags;
 
 use super::Registry;
+use crate::host::machine::variable;
 
 type Settings = BTreeMap<String, String>;
 
 const CLUSTER: &str = "TIDINGS_CLUSTER";
 const JOIN: &str = "TIDINGS_JOIN";
+const KEY: &str = "TIDINGS_KEY";
+const KEY_FILE: &str = "TIDINGS_KEY_FILE";
 const ADVERTISE: &str = "TIDINGS_ADVERTISE";
 
 /// The settings that only one member can have at a time.
@@ -26,8 +29,8 @@ const INHERITED: [&[&str]; 5] = [
     &["TIDINGS_PROFILE", "TIDINGS_DETECT_WITHIN", "TIDINGS_TUNING"],
     &["TIDINGS_ALLOW_READABLE_KEY_FILE"],
     &[
-        "TIDINGS_KEY",
-        "TIDINGS_KEY_FILE",
+        KEY,
+        KEY_FILE,
         "TIDINGS_INSECURE",
         "TIDINGS_ACCEPT_PLAINTEXT",
         "TIDINGS_TLS_CA",
@@ -65,43 +68,53 @@ pub fn worker_variables(parent: &Registry, advertise: &str) -> BTreeMap<String, 
 /// file, and lead a member of another cluster to a seed that refuses it.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ParentMember {
-    /// The values that the parent uses, and a worker therefore cannot.
+    /// The values that are the parent's. A worker that has one of them has not stated it itself.
     taken: Settings,
     defaults: Settings,
+    /// Whether the parent has its key from a variable, which its program does not get.
+    withholds_key: bool,
 }
 
 impl ParentMember {
     /// The variable that holds this as JSON.
     pub const VARIABLE: &'static str = "TIDINGS_PARENT";
 
-    /// `setting` gives the parent's setting for the name of a variable. It must give no secret.
-    pub fn new(parent: &Registry, setting: impl Fn(&str) -> Option<String>) -> Self {
+    /// `setting` gives the parent's setting for the name of a variable, but no secret. `is_used` says whether that
+    /// setting comes from the variable, which the program then inherits.
+    pub fn new(parent: &Registry, setting: impl Fn(&str) -> Option<String>, is_used: impl Fn(&str) -> bool) -> Self {
         let named = |name: &str| Some((name.to_owned(), setting(name)?));
         let mut defaults = worker_variables(parent, &setting(ADVERTISE).unwrap_or_default());
-        defaults.extend(INHERITED.concat().into_iter().filter_map(named));
-        Self { taken: EXCLUSIVE.into_iter().filter_map(named).collect(), defaults }
+        let mut taken: Settings = EXCLUSIVE.into_iter().filter_map(named).collect();
+        for name in INHERITED.concat() {
+            defaults.extend(named(name));
+            if is_used(name) && setting(name).is_some() {
+                taken.extend(text_of(variable(name)).map(|value| (name.to_owned(), value)));
+            }
+        }
+        let withholds_key = variable(KEY).is_some() && !defaults.contains_key(KEY_FILE);
+        Self { taken, defaults, withholds_key }
     }
 
-    /// The parent of a member whose user has `stated` these settings. A member of another cluster has none.
+    /// The parent of a member whose user has `stated` these settings. A member that could not join it has none.
     pub(super) fn read(stated: &impl Fn(&str) -> Option<OsString>) -> Result<Option<Self>, String> {
         let Some(text) = text_of(stated(Self::VARIABLE)) else { return Ok(None) };
         let parent: Self = serde_json::from_str(&text)
             .map_err(|error| format!("is only for `tidings run` to set, so unset it: {error}"))?;
         let is_of_cluster = text_of(stated(CLUSTER)).is_none_or(|own| parent.defaults.get(CLUSTER) == Some(&own));
-        Ok(is_of_cluster.then_some(parent))
+        let lacks_key = parent.withholds_key && [KEY, KEY_FILE].iter().all(|name| text_of(stated(name)).is_none());
+        Ok((is_of_cluster && !lacks_key).then_some(parent))
     }
 
     /// The value of a variable for a worker.
     pub(super) fn setting(&self, name: &str, stated: &impl Fn(&str) -> Option<OsString>) -> Option<OsString> {
-        let own = text_of(stated(name));
         let default = self.defaults.get(name);
         if name == JOIN {
-            return Some(format!("{} {}", default.map_or("", String::as_str), own.unwrap_or_default()).into());
+            let seeds = text_of(stated(JOIN)).unwrap_or_default();
+            return Some(format!("{} {seeds}", default.map_or("", String::as_str)).into());
         }
-        let is_taken = own.is_some() && own.as_ref() == self.taken.get(name);
+        let is_own = |name: &str| text_of(stated(name)).is_some_and(|value| self.taken.get(name) != Some(&value));
         let group = INHERITED.into_iter().find(|group| group.contains(&name)).unwrap_or_default();
-        let is_stated = own.is_some() || group.iter().any(|other| text_of(stated(other)).is_some());
-        if is_stated && !is_taken { stated(name) } else { default.map(OsString::from) }
+        if is_own(name) || group.iter().any(|other| is_own(other)) { stated(name) } else { default.map(OsString::from) }
     }
 }
 
@@ -122,7 +135,7 @@ mod tests {
 
     fn environment_below(parent: &Registry, own: &[(&str, &str)], inherited: &[(&str, &str)]) -> Settings {
         let own = settings(&[&[("CLUSTER", cluster())], own].concat());
-        let told = serde_json::to_string(&ParentMember::new(parent, |name| own.get(name).cloned())).unwrap();
+        let told = serde_json::to_string(&ParentMember::new(parent, |name| own.get(name).cloned(), |_| false)).unwrap();
         settings(&[&[("PARENT", &*told)], inherited].concat())
     }
 

@@ -92,7 +92,7 @@ pub(crate) async fn run(
     let servers = agent.open(plans).await?;
     let notify = Notify::start(&agent.registry, ProcessLifetime::OutlivesMember);
     let older = present_listeners();
-    let program = match prepared.start(&program::as_parent(&agent.registry, &values)) {
+    let program = match prepared.start(&program::as_parent(&agent.registry, &values, &shown)) {
         Ok(program) => program,
         Err(error) => {
             leave_without_drain(&agent.registry).await;

@@ -7,6 +7,7 @@ use std::process::ExitStatus;
 use tidings::host::command::{AwaitedChild, SECRET_VARIABLES, spawn_awaited};
 use tidings::registry::{ParentMember, Registry};
 use tidings_agent_api::ProgramPort;
+use tidings_agent_base::http::config::ConfigEntry;
 use tidings_core::records::Key;
 use tokio::process::{Child, Command};
 
@@ -82,9 +83,9 @@ fn has_users_bootstrap(words: &[OsString]) -> bool {
         || options.any(|text| text.to_string_lossy().contains(JAVA_XDS_BOOTSTRAP))
 }
 
-/// Describes this member to those that the program starts. `values` are its settings, among which is no key.
-pub(super) fn as_parent(registry: &Registry, values: &Values) -> ParentMember {
-    ParentMember::new(registry, |variable| {
+/// Describes this member to those that the program starts. Its `values` contain no key.
+pub(super) fn as_parent(registry: &Registry, values: &Values, shown: &[ConfigEntry]) -> ParentMember {
+    let setting = |variable: &str| {
         let key = variable.strip_prefix("TIDINGS_")?.to_ascii_lowercase();
         let value = values.get(&key)?.join(",");
         match &*key {
@@ -96,7 +97,12 @@ pub(super) fn as_parent(registry: &Registry, values: &Values) -> ParentMember {
             }
             _ => Some(value),
         }
-    })
+    };
+    let mut origins: Vec<&str> = Vec::new();
+    for origin in shown.iter().filter_map(|entry| entry.origin.as_deref()) {
+        origins.extend(origin.split([' ', ',']));
+    }
+    ParentMember::new(registry, setting, |variable| origins.contains(&variable))
 }
 
 impl PreparedProgram {
