@@ -76,6 +76,13 @@ class PlainCalls(WithMembers):
             client = self.enterContext(httpx.Client(transport=tidings.httpx.Transport(self.a)))
         self.assertEqual((client.get("http://web/").status_code, len(seen)), (200, 1))
 
+    def test_calls_by_name_need_neither_valid_proxy_variables_nor_the_real_class_of_the_client(self):
+        self.server()
+        with mock.patch.dict(os.environ, all_proxy="unknown://127.0.0.1:1"), mock.patch("httpx.Client"):
+            transport = tidings.httpx.Transport(self.a)
+        with httpx.Client(transport=transport) as client:
+            self.assertEqual(client.get("http://web/").status_code, 200)
+
     def test_tracing_of_httpx_sees_the_name_and_another_transport_the_address(self):
         _, port, _ = self.server()
         urls = []

@@ -27,14 +27,72 @@ def app(environ, start):
     return [b"%d" % session.get("http://agent/readyz", headers={"host": "localhost"}).status_code]
 """
 TASKS = """
-import celery, celery.signals
+import os, celery, celery.signals, tidings
 from app import member, app as call
 options = {"data_folder_in": "queue", "data_folder_out": "queue", "polling_interval": 0.1}
 app = celery.Celery(broker="filesystem://", broker_transport_options=options)
-celery.signals.worker_process_init.connect(lambda **_: member.start(), weak=False)
+of_parent = {}
+@celery.signals.worker_init.connect
+def start_parent(**_):
+    of_parent.update(tidings.Member().start().worker_environment())
+@celery.signals.worker_process_init.connect
+def start_member(**_):
+    os.environ.update(of_parent)
+    member.start()
 @app.task
 def work():
     print("called", call(None, lambda *_: None))
+@app.task
+def mail():
+    print("sent", "mail")
+"""
+MOCKED = """
+import httpx, pytest, responses, tidings.httpx, tidings.requests
+URL = "http://payments/orders"
+@pytest.fixture(params=["started", "not started"])
+def member(request):
+    member = tidings.Member(cluster="shop", key_file="missing")
+    if request.param == "started":
+        member.start().discover("payments")
+    return member
+@responses.activate
+def test_responses(member):
+    responses.post(URL, body="mock")
+    assert tidings.requests.Session(member).post(URL).text == "mock"
+def test_respx(member, respx_mock):
+    respx_mock.post(URL).respond(text="mock")
+    assert httpx.Client(transport=tidings.httpx.Transport(member)).post(URL).text == "mock"
+def test_pytest_httpx(member, httpx_mock):
+    httpx_mock.add_response(url=URL, text="mock")
+    assert httpx.Client(transport=tidings.httpx.Transport(member)).post(URL).text == "mock"
+"""
+TRACED = """
+import asyncio, aiohttp, httpx, tidings.aiohttp, tidings.httpx, tidings.requests
+from opentelemetry.instrumentation.aiohttp_client import AioHttpClientInstrumentor
+from opentelemetry.instrumentation.httpx import HTTPXClientInstrumentor
+from opentelemetry.instrumentation.requests import RequestsInstrumentor
+from opentelemetry.sdk.trace import TracerProvider, export
+from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
+spans, provider = InMemorySpanExporter(), TracerProvider()
+provider.add_span_processor(export.SimpleSpanProcessor(spans))
+for one in AioHttpClientInstrumentor, HTTPXClientInstrumentor, RequestsInstrumentor:
+    one().instrument(tracer_provider=provider)
+member = tidings.Member().start()
+member.discover("agent")
+URL = "http://agent/readyz"
+async def call():
+    async with aiohttp.ClientSession(middlewares=[tidings.aiohttp.ByName(member)]) as session:
+        await session.get(URL)
+        try:
+            await session.get("https://agent/")
+        except tidings.RefusedError as error:
+            print(error)
+    await httpx.AsyncClient(transport=tidings.httpx.AsyncTransport(member)).get(URL)
+asyncio.run(call())
+httpx.Client(transport=tidings.httpx.Transport(member)).get(URL)
+tidings.requests.Session(member).get(URL)
+answered = [one.attributes for one in spans.get_finished_spans() if "http.response.status_code" in one.attributes]
+print([(one["server.address"], one["url.full"]) for one in answered])
 """
 JEST = """
 const http = require("node:http");
@@ -75,6 +133,14 @@ def newest_python():
 @pytest.fixture(scope="module")
 def servers():
     return packages.python_with("celery==5.7.0", "requests==2.34.2", "uwsgi==2.0.31").parent
+
+
+@pytest.fixture(scope="module")
+def python_tools():
+    """The libraries for mocks and traces, beside the oldest aiohttp."""
+    mocks = ["httpx==0.28.1", "pytest-httpx==0.36.2", "responses==0.26.3", "respx==0.23.1"]
+    traces = [f"opentelemetry-instrumentation-{one}==0.66b2" for one in ["aiohttp-client", "httpx", "requests"]]
+    return packages.python_with(*mocks, *traces, "opentelemetry-sdk==1.45.2", "aiohttp==3.13.5")
 
 
 @pytest.fixture(scope="module")
@@ -157,6 +223,33 @@ def test_the_children_that_celery_recycles_call_and_leave(servers, machine, with
     worker.wait_until("all are done", lambda: worker.log().count("[b'200']") == 3, 120)
     worker.stop(signal.SIGTERM, 60)
     assert_all_have_left(agent)
+
+
+def test_celery_replaces_its_children_while_no_seed_answers(servers, machine, with_package):
+    Path("queue").mkdir()
+    Path("app.py").write_text(APPLICATION)
+    Path("tasks.py").write_text(TASKS)
+    machine.run(servers / "python", "-c", "import tasks; [tasks.mail.delay() for _ in range(3)]", env=with_package)
+    options = "-A tasks worker -c 1 --max-tasks-per-child 1 --without-mingle --without-gossip"
+    variables = {"C_FORCE_ROOT": "1", "TIDINGS_JOIN": "127.0.0.1:1", "TIDINGS_JOIN_POLICY": "warn"}
+    worker = machine.start("celery", servers / "celery", *options.split(), env=with_package | variables)
+    worker.wait_until("all are done", lambda: worker.log().count("sent") == 3, 120)
+    worker.stop(signal.SIGTERM, 60)
+    assert "Timed out waiting for UP" not in worker.log()
+
+
+def test_with_the_switch_calls_by_name_reach_the_usual_mocks_of_python(python_tools, machine, with_package):
+    Path("test_own.py").write_text(MOCKED)
+    printed = machine.run(python_tools, "-m", "pytest", env=with_package | {"TIDINGS_PASS_THROUGH": "true"})
+    assert "6 passed" in printed
+
+
+def test_spans_of_python_name_the_service_and_an_older_aiohttp_calls_without_tls(
+    python_tools, machine, with_package, agent
+):
+    printed = machine.run(python_tools, "-c", TRACED, env=with_package | {"OTEL_SEMCONV_STABILITY_OPT_IN": "http"})
+    assert str([("agent", "http://agent/readyz")] * 4) in printed
+    assert "with TLS needs aiohttp 3.14.5 or newer, not 3.13.5" in printed
 
 
 def test_jest_and_a_bundler_work_as_the_guide_says(python, tools, machine):

@@ -1,5 +1,8 @@
 """The adapter for httpx and for httpx2, which have the same classes in different modules."""
 
+import threading
+import urllib.request
+from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
@@ -25,16 +28,29 @@ class _HostFor(bytes):
 
 
 class Transports:
-    """The transports that a client has if it is given `transport`; without one, also those of the proxy variables.
+    """The user's `transport`. Without one, a `direct` transport, and those of the proxy variables for other calls.
 
-    httpx has no public way to them, and reads no variable for a client that is given our transport.
+    httpx reads these variables only for a client without a transport, and has no public way to what it makes of them.
     """
 
-    def __init__(self, client_class: Any, transport: object) -> None:
-        client = client_class(transport=transport)
-        self.for_url = client._transport_for_url
-        self.direct = client._transport
-        self.all = [self.direct, *filter(None, client._mounts.values())]
+    def __init__(self, transport: object, direct: Callable[[], object], client: Callable[[], object]) -> None:
+        self.direct: Any = transport or direct()
+        self._new_client = client if not transport and urllib.request.getproxies() else None
+        self._client: Any = None
+        self._lock = threading.Lock()
+
+    def for_url(self, url: object) -> Any:
+        """httpx refuses some values of the variables. That must not fail a program that calls only by name."""
+        if self._new_client is None:
+            return self.direct
+        with self._lock:
+            self._client = self._client or self._new_client()
+        return self._client._transport_for_url(url)
+
+    def all(self) -> list[Any]:
+        if self._client is None:
+            return [self.direct]
+        return [self.direct, self._client._transport, *filter(None, self._client._mounts.values())]
 
 
 class Adapter:

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from typing import cast
 
 import httpx
+from httpx import AsyncClient, Client
 
 import tidings
 from tidings._httpx import Adapter, Transports
@@ -43,13 +44,13 @@ class Transport(httpx.BaseTransport):
         transport: httpx.BaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transports = Transports(httpx.Client, transport)
+        self._transports = Transports(transport, httpx.HTTPTransport, Client)
 
     def handle_request(self, request: httpx.Request) -> httpx.Response:
         return cast(httpx.Response, _adapter.send(self._names, self._transports, request))
 
     def close(self) -> None:
-        for transport in self._transports.all:
+        for transport in self._transports.all():
             transport.close()
 
 
@@ -65,11 +66,11 @@ class AsyncTransport(httpx.AsyncBaseTransport):
         transport: httpx.AsyncBaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transports = Transports(httpx.AsyncClient, transport)
+        self._transports = Transports(transport, httpx.AsyncHTTPTransport, AsyncClient)
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         return cast(httpx.Response, await _adapter.send_async(self._names, self._transports, request))
 
     async def aclose(self) -> None:
-        for transport in self._transports.all:
+        for transport in self._transports.all():
             await transport.aclose()

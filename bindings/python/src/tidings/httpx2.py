@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import cast
 
 import httpx2
+from httpx2 import AsyncClient, Client
 
 import tidings
 from tidings._httpx import Adapter, Transports
@@ -35,13 +36,13 @@ class Transport(httpx2.BaseTransport):
         transport: httpx2.BaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transports = Transports(httpx2.Client, transport)
+        self._transports = Transports(transport, httpx2.HTTPTransport, Client)
 
     def handle_request(self, request: httpx2.Request) -> httpx2.Response:
         return cast(httpx2.Response, _adapter.send(self._names, self._transports, request))
 
     def close(self) -> None:
-        for transport in self._transports.all:
+        for transport in self._transports.all():
             transport.close()
 
 
@@ -57,11 +58,11 @@ class AsyncTransport(httpx2.AsyncBaseTransport):
         transport: httpx2.AsyncBaseTransport | None = None,
     ) -> None:
         self._names = ServiceNames(member, services, pass_through)
-        self._transports = Transports(httpx2.AsyncClient, transport)
+        self._transports = Transports(transport, httpx2.AsyncHTTPTransport, AsyncClient)
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         return cast(httpx2.Response, await _adapter.send_async(self._names, self._transports, request))
 
     async def aclose(self) -> None:
-        for transport in self._transports.all:
+        for transport in self._transports.all():
             await transport.aclose()
