@@ -1,8 +1,8 @@
 //! One call to a service. The library decides on each try, and the language's own client makes it.
 //!
-//! The language waits for `next`, which gives a try, or nothing if the result of the last try stands. It makes each try
-//! beside that wait, and calls the try's `finish`. If `next` gives another try or an error first, the open try is to be
-//! abandoned.
+//! The language waits for `next`, which gives the address and the number of a try, or nothing if the result of the last
+//! try stands. It makes each try beside that wait, and calls `finish` with its number. If `next` gives another try or
+//! an error first, the open try is to be abandoned. `first` gives the address of try 1 if that needs no wait.
 //!
 //! `finish` returns `true` if its result ends the call. An open `next` is then not woken, which spares the usual call a
 //! turn of the event loop: cancel it, or call `wake`.
@@ -24,7 +24,6 @@ use crate::{Error, ErrorKind, Object, Task, Value};
 
 type RunningCall = Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
 
-#[derive(Clone)]
 struct Exchange(Arc<Mutex<Progress>>);
 
 struct Progress {
@@ -34,6 +33,9 @@ struct Progress {
     error: Option<Error>,
     /// The try that the call has begun, until the language takes it.
     begun: Arc<Mutex<Option<BegunTry>>>,
+    /// How many tries the language has taken, and where the outcome of the last one goes.
+    tries: u32,
+    outcome: Weak<OnceLock<Outcome>>,
     is_repeatable: bool,
     /// It wakes the last `next`.
     waker: Waker,
@@ -42,11 +44,6 @@ struct Progress {
 struct BegunTry {
     address: String,
     /// It is gone when the call has given the try up.
-    outcome: Weak<OnceLock<Outcome>>,
-}
-
-struct OpenTry {
-    exchange: Exchange,
     outcome: Weak<OnceLock<Outcome>>,
 }
 
@@ -77,7 +74,15 @@ pub(crate) fn begin(client: ServiceClient, arguments: &mut Arguments) -> Result<
             _ => Ok(()),
         }
     });
-    let progress = Progress { call: Some(call), error: None, begun, is_repeatable, waker: Waker::noop().clone() };
+    let progress = Progress {
+        call: Some(call),
+        error: None,
+        begun,
+        tries: 0,
+        outcome: Weak::new(),
+        is_repeatable,
+        waker: Waker::noop().clone(),
+    };
     Ok(Object::new(Exchange(Arc::new(Mutex::new(progress)))).into())
 }
 
@@ -110,58 +115,72 @@ impl Progress {
             self.error = result.err();
         }
     }
-}
 
-impl Exchange {
-    fn poll_next(&self, context: &Context<'_>) -> Poll<Result<Value, Error>> {
-        let mut progress = lock(&self.0);
-        progress.waker.clone_from(context.waker());
-        progress.advance();
-        if progress.call.is_none() {
-            return Poll::Ready(progress.error.take().map_or(Ok(Value::Null), Err));
+    /// The address of the try that has begun, if there is one.
+    fn take_try(&mut self) -> Option<String> {
+        self.call.as_ref()?;
+        let BegunTry { address, outcome } = lock(&self.begun).take()?;
+        self.tries += 1;
+        self.outcome = outcome;
+        Some(address)
+    }
+
+    fn poll_next(&mut self, context: &Context<'_>) -> Poll<Result<Value, Error>> {
+        self.waker.clone_from(context.waker());
+        self.advance();
+        match self.take_try() {
+            Some(address) => Poll::Ready(Ok(Value::List(vec![address.into(), self.tries.into()]))),
+            None if self.call.is_some() => Poll::Pending,
+            None => Poll::Ready(self.error.take().map_or(Ok(Value::Null), Err)),
         }
-        let Some(BegunTry { address, outcome }) = lock(&progress.begun).take() else { return Poll::Pending };
-        let open = Object::new(OpenTry { exchange: self.clone(), outcome });
-        Poll::Ready(Ok(Value::List(vec![address.into(), open.into()])))
+    }
+
+    /// Returns whether this outcome ends the call. Only the first outcome of the last try counts.
+    fn finish(&mut self, number: u32, outcome: Outcome) -> bool {
+        let is_awaited = number == self.tries && self.outcome.upgrade().is_some_and(|slot| slot.set(outcome).is_ok());
+        if !is_awaited {
+            return false;
+        }
+        self.advance();
+        let has_ended = self.call.is_none() && self.error.is_none();
+        if !has_ended {
+            self.waker.wake_by_ref();
+        }
+        has_ended
     }
 }
 
 impl Methods for Exchange {
-    fn call(&self, method: &str, _: &mut Arguments) -> Result<Value, Error> {
-        match method {
-            "next" => {
-                let exchange = self.clone();
-                return Ok(Task::new(poll_fn(move |context| exchange.poll_next(context))).into());
-            }
-            "wake" => lock(&self.0).waker.wake_by_ref(),
-            "close" => lock(&self.0).call = None,
-            _ => return Err(no_method(method)),
-        }
-        Ok(Value::Null)
-    }
-}
-
-impl Methods for OpenTry {
     fn call(&self, method: &str, arguments: &mut Arguments) -> Result<Value, Error> {
-        if method != "finish" {
-            return Err(no_method(method));
-        }
-        let mut progress = lock(&self.exchange.0);
-        let outcome = match arguments.take("outcome")? {
-            status @ Value::Number(_) => {
-                outcome_of_answer(Outcome::from_value(status, "status")?, progress.is_repeatable)
+        let mut progress = lock(&self.0);
+        Ok(match method {
+            "first" => {
+                progress.advance();
+                progress.take_try().into()
             }
-            word => Outcome::from_value(word, "outcome")?,
-        };
-        let is_awaited = self.outcome.upgrade().is_some_and(|slot| slot.set(outcome).is_ok());
-        if !is_awaited {
-            return Ok(false.into());
-        }
-        progress.advance();
-        let has_ended = progress.call.is_none() && progress.error.is_none();
-        if !has_ended {
-            progress.waker.wake_by_ref();
-        }
-        Ok(has_ended.into())
+            "next" => {
+                let shared = Arc::clone(&self.0);
+                Task::new(poll_fn(move |context| lock(&shared).poll_next(context))).into()
+            }
+            "finish" => {
+                let number = arguments.take("the number of the attempt")?;
+                let outcome = match arguments.take("outcome")? {
+                    status @ Value::Number(_) => {
+                        outcome_of_answer(Outcome::from_value(status, "status")?, progress.is_repeatable)
+                    }
+                    word => Outcome::from_value(word, "outcome")?,
+                };
+                progress.finish(number, outcome).into()
+            }
+            "wake" => {
+                progress.waker.wake_by_ref();
+                Value::Null
+            }
+            "close" => {
+                progress.call = None;
+                Value::Null
+            }
+            _ => return Err(no_method(method)),
+        })
     }
 }

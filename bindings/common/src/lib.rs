@@ -25,6 +25,6 @@ mod value;
 
 pub use self::error::{Error, ErrorKind};
 pub use self::object::Object;
-pub use self::process::{after_fork, root};
+pub use self::process::{after_fork, root, root_without_forks};
 pub use self::task::{Task, Wakeups};
 pub use self::value::Value;

@@ -2,6 +2,7 @@
 
 use std::os::fd::RawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwapOption;
@@ -16,6 +17,8 @@ use crate::{Error, ErrorKind, Object, Value, exchange, member, pass_through};
 
 /// It has no lock, because in a forked child the thread that held one would be gone.
 static PROCESS: ArcSwapOption<Process> = ArcSwapOption::const_empty();
+
+static MAY_FORK: AtomicBool = AtomicBool::new(true);
 
 /// What all members of a process share.
 #[derive(Default)]
@@ -39,6 +42,12 @@ pub fn root() -> Object {
     Object::new(Root)
 }
 
+/// Like [`root`], for a language that never forks without `exec`. That saves a system call at each use of an object.
+pub fn root_without_forks() -> Object {
+    MAY_FORK.store(false, Relaxed);
+    root()
+}
+
 /// Call this in the child of a fork. Returns the descriptors that the child must replace. All objects of the parent,
 /// also its [`root`], give errors there.
 pub fn after_fork() -> Vec<RawFd> {
@@ -49,6 +58,10 @@ pub fn after_fork() -> Vec<RawFd> {
 /// No panic leaves the values of this crate half changed, so a poisoned lock can be used.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn process_id() -> u32 {
+    if MAY_FORK.load(Relaxed) { std::process::id() } else { 0 }
 }
 
 impl Process {
@@ -72,7 +85,7 @@ impl Process {
 
 impl<T> OfProcess<T> {
     pub(crate) fn new(value: T) -> Self {
-        Self { value: Some(value), process: std::process::id() }
+        Self { value: Some(value), process: process_id() }
     }
 
     /// Every call from a language passes here, so no panic reaches the interpreter.
@@ -88,7 +101,7 @@ impl<T> OfProcess<T> {
     }
 
     fn is_own(&self) -> bool {
-        self.process == std::process::id()
+        self.process == process_id()
     }
 }
 

@@ -62,7 +62,7 @@ impl Wakeups {
 
 #[napi(catch_unwind)]
 pub fn root() -> NativeObject {
-    NativeObject(common::root())
+    NativeObject(common::root_without_forks())
 }
 
 /// `errors.ts` takes the kind out of the message.

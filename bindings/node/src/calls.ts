@@ -37,7 +37,7 @@ function hasNotConnected(error: unknown): boolean {
 export type Report = (outcome: Outcome) => void;
 
 /** A further attempt, or `null` if the result of the last one stands. */
-type Begun = [address: string, report: NativeObject] | null;
+type Begun = [address: string, number: number] | null;
 
 interface Abandonable {
   /** The caller will not get the result of this attempt. */
@@ -69,21 +69,27 @@ export class RetriedCall<Made extends Abandonable> {
 
   async #run(exchange: NativeObject, begin: (address: string, report: Report) => Made): Promise<Made> {
     const start = (): Task<Begun> => call(exchange, "next");
-    this.#next = new PendingTask(start);
-    this.#next.poll();
     try {
-      for (let isFirst = true; ; isFirst = false) {
-        const begun: Begun = await this.#next.result;
+      const first = call<string | null>(exchange, "first");
+      if (first === null) {
+        this.#next = new PendingTask(start);
+        this.#next.poll();
+      }
+      for (;;) {
+        const begun: Begun = await (this.#next?.result ?? ([first, 1] as Begun));
         if (this.#aborted) throw this.#aborted.reason;
         if (!begun) return this.#made as Made;
-        const [address, report] = begun;
+        const [address, number] = begun;
         const next = new PendingTask(start);
         this.#next = next;
         // Watching for a timeout or a lost member is costly, and most calls end before it matters.
-        if (isFirst) next.pollSoon();
+        if (number === 1) next.pollSoon();
         else next.poll();
         this.#abandon();
-        this.#made = begin(address, (outcome) => (call(report, "finish", outcome) ? next.resolve(null) : next.poll()));
+        this.#made = begin(address, (outcome) => {
+          if (call(exchange, "finish", number, outcome)) next.resolve(null);
+          else next.poll();
+        });
       }
     } catch (error) {
       call(exchange, "close");

@@ -51,7 +51,8 @@ print([key for key in before if before[key] != after.get(key)])
 
 def output_of(*arguments, **variables):
     command = [sys.executable, *arguments]
-    done = subprocess.run(command, env=os.environ | variables, capture_output=True, text=True, timeout=4 * PATIENCE)
+    variables = os.environ | variables
+    done = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=4 * PATIENCE, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

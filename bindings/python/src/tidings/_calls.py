@@ -40,20 +40,20 @@ def call(
 ) -> Result:
     deadline = time.monotonic() + (limits.get("deadline") or math.inf)
 
-    def make(address: str, report: Object, result: Future[Result]) -> None:
+    def make(address: str, number: int, result: Future[Result]) -> None:
         has_ended = False
         try:
             try:
                 value = attempt(address)
             except Exception as error:
-                has_ended = report.call("finish", outcome(error) or "succeeded")
+                has_ended = exchange.call("finish", number, outcome(error) or "succeeded")
                 raise
-            has_ended = report.call("finish", outcome(value) or "succeeded")
+            has_ended = exchange.call("finish", number, outcome(value) or "succeeded")
             result.set_result(value)
         except BaseException as error:  # noqa: BLE001 - the caller gets the error of the last attempt
             result.set_exception(error)
             # Only the first report counts. This one ends the call after an interruption, or an error of `outcome`.
-            has_ended |= report.call("finish", "succeeded")
+            has_ended |= exchange.call("finish", number, "succeeded")
         if has_ended:
             exchange.call("wake")
 
@@ -119,7 +119,7 @@ async def call_async(
         while begun := (steps.take() if steps.has_come else await steps.wait()):
             if held:
                 await _discard(held.pop(), discard)
-            address, report = begun
+            address, number = begun
             with new_scope() as scope:
                 steps.on_come = scope.cancel
                 try:
@@ -129,7 +129,9 @@ async def call_async(
                     held.append(error)
                 finally:
                     steps.on_come = None
-            if not steps.has_come and ((verdict := outcome(held[0])) is None or report.call("finish", verdict)):
+            if steps.has_come:
+                continue
+            if (verdict := outcome(held[0])) is None or exchange.call("finish", number, verdict):
                 break
         if isinstance(last := held.pop(), Exception):
             raise last
