@@ -2,6 +2,7 @@
 
 import http from "node:http";
 import https from "node:https";
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 
 import type { CallOptions } from "./calls.js";
@@ -20,6 +21,8 @@ export type ByNameAgent<Agent> = Agent & {
 /** The hooks of an agent, which the types of Node.js 20 lack. */
 interface AgentHooks {
   createConnection(options: https.RequestOptions, callback: unknown): Duplex;
+  keepSocketAlive(socket: Duplex): boolean;
+  reuseSocket(socket: Socket, request: http.ClientRequest): void;
   getName(options: https.RequestOptions): string;
   destroy(): void;
 }
@@ -28,8 +31,8 @@ interface AgentHooks {
 const SERVICE = Symbol("service");
 type Request = https.RequestOptions & { [SERVICE]?: Service | null };
 
-/** The options of Node's global agents. Without a timeout, an agent ignores how long a server keeps a connection. */
-const AS_GLOBAL_AGENT = { keepAlive: true, timeout: 5000 };
+/** That of Node's global agents. Without a timeout, an agent ignores how long a server keeps a connection. */
+const IDLE_TIMEOUT = 5000;
 
 /** An agent for `http.get("http://payments/orders", { agent })`, with the rules of `byName`. */
 export function httpAgent(member: Member, options: NameOptions & http.AgentOptions = {}): ByNameAgent<http.Agent> {
@@ -52,6 +55,8 @@ function agentByName<Agent>(member: Member, options: NameOptions & https.AgentOp
   const serviceOf = serviceNames(member, { services, passThrough });
   const pool = new ConnectionPool(hasTls, ofAgent.maxFreeSockets);
   const Base = (hasTls ? https.Agent : http.Agent) as unknown as new (options: https.AgentOptions) => AgentHooks;
+  // Only idle connections get that timeout. As an option of the agent, it would also apply to slow responses.
+  const forIdle = new Base({ timeout: IDLE_TIMEOUT, ...ofAgent });
   const serviceFor = (request: Request): Service | null => {
     if (request[SERVICE] !== undefined) return request[SERVICE];
     const hasDefaultPort = Number(request.port) === (hasTls ? 443 : 80) && !request.socketPath;
@@ -61,7 +66,7 @@ function agentByName<Agent>(member: Member, options: NameOptions & https.AgentOp
 
   class ByName extends Base {
     constructor(private readonly marks: CallOptions) {
-      super({ ...AS_GLOBAL_AGENT, ...ofAgent });
+      super({ keepAlive: true, ...ofAgent });
     }
 
     with(more: CallOptions): ByName {
@@ -73,6 +78,19 @@ function agentByName<Agent>(member: Member, options: NameOptions & https.AgentOp
       const service = serviceFor(request);
       if (!service) return super.createConnection(request, callback);
       return new ServiceSocket({ service, marks: this.marks, pool, request, name: this.getName(request) });
+    }
+
+    /** An idle `ServiceSocket` never expires, so it must not count towards a limit that other hosts share. */
+    override keepSocketAlive(socket: Duplex): boolean {
+      if (!(socket instanceof ServiceSocket)) return forIdle.keepSocketAlive(socket);
+      return (ofAgent.maxTotalSockets ?? Infinity) === Infinity && super.keepSocketAlive(socket);
+    }
+
+    /** Programs send a request again if a reused socket is reset. The connection behind ours may be a new one. */
+    override reuseSocket(socket: Socket, request: http.ClientRequest): void {
+      super.reuseSocket(socket, request);
+      if (socket instanceof ServiceSocket) request.reusedSocket = false;
+      else socket.setTimeout(ofAgent.timeout ?? 0);
     }
 
     override getName(request: https.RequestOptions = {}): string {

@@ -25,9 +25,12 @@ const wrappers = new WeakSet<Dispatcher>();
 export class GlobalDispatcher {
   readonly #earlier = globals();
   #own: Dispatcher | undefined;
+  /** The request that a dispatcher is taking now. A wrapper may pass it back without our mark. */
+  #passing: { next: Dispatcher; handler: Dispatcher.DispatchHandler } | undefined;
 
   dispatch(request: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
     const cameBackFrom: Dispatcher | undefined = Reflect.get(request, BY_NAME);
+    if (this.#passing?.handler === handler) wrappers.add(this.#passing.next);
     if (cameBackFrom) wrappers.add(cameBackFrom);
     const { forOld, forNew } = this.#usable(globals(handler));
     // Node.js 22 has one dispatcher under both keys, which takes only the older handlers.
@@ -35,7 +38,12 @@ export class GlobalDispatcher {
     const next = (isNew ? forNew : forOld) ?? (this.#own ??= new undici.Agent());
     // undici 7 passes the option `dispatcher` on, and undici 8 refuses it.
     const marked = { ...request, dispatcher: undefined, [BY_NAME]: next };
-    return next.dispatch(marked, isNew ? handler : undici.withOldMethods(handler));
+    this.#passing = { next, handler: isNew ? handler : undici.withOldMethods(handler) };
+    try {
+      return next.dispatch(marked, this.#passing.handler);
+    } finally {
+      this.#passing = undefined;
+    }
   }
 
   /** A property that clients read from their dispatcher. */

@@ -159,3 +159,30 @@ test("traces get the name of the service", async (t) => {
   }
   assert.deepEqual(origins, ["http://web", "http://other"]);
 });
+
+test("a global wrapper that builds new options does not get its request back for ever", async (t) => {
+  const inner = byName(await member(t, "a"));
+  const dispatch = ({ origin, path, method }, handler) => inner.dispatch({ origin, path, method }, handler);
+  useGlobally(t, { dispatch });
+  const { statusCode, body } = await request(`http://127.0.0.1:${(await webServer(t)).port}/`);
+  await body.dump();
+  assert.equal(statusCode, 200);
+});
+
+test("idle sockets to a service hold up no other host, and are not called reused", async (t) => {
+  const a = await member(t, "a");
+  const { port } = await webServer(t);
+  await a.register("web", port);
+  for (const options of [{}, { maxTotalSockets: 1 }]) {
+    const agent = httpAgent(a, options);
+    t.after(() => agent.destroy());
+    for (const url of ["http://web/", "http://web/", `http://127.0.0.1:${port}/`]) {
+      const sent = http.get(url, { agent });
+      const [response] = await once(sent, "response");
+      assert.equal(response.socket.timeout ?? 0, 0);
+      await text(response);
+      await new Promise(setImmediate);
+      assert.equal(sent.reusedSocket, false);
+    }
+  }
+});
