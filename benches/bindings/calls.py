@@ -11,8 +11,8 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-ROUNDS = 15
-CALLS = 300
+ROUNDS = 11
+CALLS = 200
 AT_ONCE = 10
 
 SERVER = """
