@@ -5,6 +5,7 @@
 //! from its view, and can resume a session. The module is public only for tests and fuzzing.
 
 mod connection;
+mod deletions;
 mod frames;
 mod handshake;
 mod layout;
@@ -22,6 +23,7 @@ mod writes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use self::deletions::NodeDeletions;
 use self::layout::TreeLayout;
 use self::replies::ErrorCode;
 use self::tree::SharedTree;
@@ -41,6 +43,7 @@ pub(super) fn protocol(http: &Arc<HttpState>) -> PortProtocol {
         tree: SharedTree::start(http, Arc::clone(&layout)),
         layout,
         sessions: Sessions::start(services, IdSpace::ZooKeeper, node::stated_status, deregister_after),
+        deletions: NodeDeletions::new(http),
         mapping: http.dubbo_mapping(),
         warnings: WarningLog::default(),
         path_locks: Default::default(),
@@ -54,6 +57,7 @@ struct ZooKeeperApi {
     layout: Arc<TreeLayout>,
     tree: Arc<SharedTree>,
     sessions: Arc<Sessions>,
+    deletions: Arc<NodeDeletions>,
     mapping: Arc<DubboMapping>,
     warnings: WarningLog,
     /// A write holds the lock for the hash of its path, so that of two equal creations at this agent only one succeeds.

@@ -21,9 +21,8 @@ use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::services::dubbo_mapping::{MappedName, MappingError};
 use tidings_agent_base::services::requester::require_service;
 use tidings_agent_base::services::session::{SessionError, SessionTerms};
-use tidings_core::ledger::{IdSpace, Replica, Retention, SharedId};
+use tidings_core::ledger::{IdSpace, Replica, SharedId};
 use tidings_core::records::Instance;
-use tidings_writes::ledger::Removal;
 
 const ANY_VERSION: i32 = -1;
 
@@ -132,6 +131,7 @@ impl TreeWrite<'_> {
         if self.registered(path).is_some_and(|copy| copy.is_served()) && self.api.tree.current().is_listed(path) {
             return Err(ErrorCode::NodeExists);
         }
+        self.api.deletions.before_creation(shared_id(path, place), self.session.id).await;
         let now_ms = unix_ms().cast_signed();
         let timeout_ms = self.session.ttl.as_millis() as u32;
         let head =
@@ -168,18 +168,13 @@ impl TreeWrite<'_> {
     }
 
     async fn delete_ephemeral(&self, path: &str, place: &InstancePlace<'_>, version: i32) -> Result<(), ErrorCode> {
-        let http = &self.api.http;
         let (id, answer) = match self.existing(path, version) {
             Ok((instance, _)) => (SharedId::of(&instance).ok_or(ErrorCode::NoNode)?, Ok(())),
             // This answer must stay true if an agent returns with the node.
-            Err(ErrorCode::NoNode) if version == ANY_VERSION => {
-                let id = SharedId::new(IdSpace::ZooKeeper, id_for(path).as_str(), place.namespace.as_deref(), None);
-                (id, Err(ErrorCode::NoNode))
-            }
+            Err(ErrorCode::NoNode) if version == ANY_VERSION => (shared_id(path, place), Err(ErrorCode::NoNode)),
             Err(code) => return Err(code),
         };
-        let removals = vec![Removal::Id(id, Retention::Brief)];
-        let removed = http.services.remove_of_service(&place.service(), removals, http.asker()).await;
+        let removed = self.api.deletions.delete(&place.service(), id, self.session.id).await;
         removed.map_err(|error| self.api.failed(path, error.into())).and(answer)
     }
 
@@ -270,6 +265,10 @@ impl ZooKeeperApi {
             }
         }
     }
+}
+
+fn shared_id(path: &str, place: &InstancePlace<'_>) -> SharedId {
+    SharedId::new(IdSpace::ZooKeeper, id_for(path).as_str(), place.namespace.as_deref(), None)
 }
 
 /// Curator writes the address of its machine if the program gives no data.

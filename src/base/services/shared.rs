@@ -97,6 +97,22 @@ impl LocalServices {
         self.remove_up_to(rank, removals, asker).await
     }
 
+    /// Whether an operator's change holds for an id.
+    #[doc(hidden)]
+    pub fn has_operator_change(&self, id: &SharedId) -> bool {
+        self.shared.with(|writes| writes.ledger().history(id).changes().any(|change| !change.claim.is_end_of_change()))
+    }
+
+    /// Deletes an id of `service` that has a lease, but keeps the operator's changes. A
+    /// [removal up to](Self::remove_up_to) the returned rank ends them too.
+    #[doc(hidden)]
+    pub async fn remove_registrations(&self, service: &str, id: SharedId, asker: Asker) -> Result<Rank, ChangeError> {
+        require_service(service)?;
+        let rank = self.shared.with(AgentWrites::next_rank)?;
+        self.remove_up_to(rank, vec![Removal::Registrations(id)], asker).await?;
+        Ok(rank)
+    }
+
     /// Deletes the id of this instance.
     #[doc(hidden)]
     pub async fn remove_instance(&self, instance: &Instance, asker: Asker) -> Result<(), ChangeError> {
@@ -172,7 +188,9 @@ impl LocalServices {
         Ok(drained.unwrap_or_else(|| ChangedInstance::withdrawn(instance, None)))
     }
 
-    async fn remove_up_to(&self, rank: Rank, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
+    /// Deletes what was written of these ids up to `rank`. Later writes stay.
+    #[doc(hidden)]
+    pub async fn remove_up_to(&self, rank: Rank, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
         let rights = &self.shared.rights_of(asker);
         self.shared.check_right_to_change()?;
         let mut replicas = self.removed_by(&removals);

@@ -110,3 +110,33 @@ async fn an_update_over_nacos_with_the_metadata_that_it_has_read_leaves_no_weigh
     a.nacos("PUT", &format!("{instance}&weight=1&metadata=weight%3D0")).await;
     assert_eq!(a.nacos_hosts("serviceName=web").await[0]["metadata"], json!({}));
 }
+
+/// After each reconnect, Curator deletes its node and creates it again.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_deleted_node_keeps_its_weight_only_if_the_same_session_creates_it_again() {
+    const NODE: &str = "/services/web/1";
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let weight_at = |agent: &Agent| agent.services.instance(&NODE.into()).map(|local| local.weight);
+    let delete = async |client: &mut ZkClient| client.call(2, &[field(NODE), int(-1)]).await.unwrap();
+    let mut first = ZkClient::open(&a).await;
+    first.create(NODE, "h:1", EPHEMERAL).await.unwrap();
+    a.set_weight("web", 7).await;
+    delete(&mut first).await;
+    assert_eq!(weight_at(&a), None);
+    first.create(NODE, "h:1", EPHEMERAL).await.unwrap();
+    assert_eq!(weight_at(&a), Some(7));
+
+    delete(&mut first).await;
+    let mut second = ZkClient::open(&a).await;
+    second.create(NODE, "h:1", EPHEMERAL).await.unwrap();
+    assert_eq!(weight_at(&a), Some(1));
+
+    a.set_weight("web", 8).await;
+    b.until_web(|web| web.all().iter().any(|one| one.instance.weight == 8)).await;
+    delete(&mut second).await;
+    b.until_web_at(&[]).await;
+    let mut elsewhere = ZkClient::open(&b).await;
+    elsewhere.create(NODE, "h:1", EPHEMERAL).await.unwrap();
+    eventually("the weight has ended, and the new node stays", async || weight_at(&b) == Some(1)).await;
+}

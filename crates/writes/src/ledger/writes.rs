@@ -37,6 +37,8 @@ pub enum Removal {
     Id(SharedId, Retention),
     /// All ids with this prefix.
     Prefix(SharedId),
+    /// The registrations of an id with a lease. The operator's changes stay.
+    Registrations(SharedId),
 }
 
 impl AgentLedger {
@@ -115,7 +117,7 @@ impl AgentLedger {
     /// The replicas that count of the ids that a removal names.
     pub fn removed_by(&self, removal: &Removal) -> Vec<Replica> {
         match removal {
-            Removal::Id(id, _) => self.ledger.current(id).into_iter().cloned().collect(),
+            Removal::Id(id, _) | Removal::Registrations(id) => self.ledger.current(id).into_iter().cloned().collect(),
             Removal::Prefix(prefix) => self.current_with_prefix(prefix),
         }
     }
@@ -211,6 +213,7 @@ impl AgentLedger {
     fn removal_statement(&self, removal: &Removal, rank: Rank) -> RankedStatement {
         match removal {
             Removal::Prefix(prefix) => RankedStatement::new(prefix, rank, Retention::Lasting, Claim::PrefixRemoved),
+            Removal::Registrations(id) => RankedStatement::new(id, rank, Retention::Brief, Claim::Superseded),
             Removal::Id(id, if_unknown) => {
                 let stated = self.ledger.store.about(id.clone()).map(|one| one.retention).max();
                 let known = self.ledger.replicas.of(id).iter().map(Replica::retention).max().max(stated);
