@@ -50,7 +50,7 @@ pub(super) async fn serve(api: Arc<ZooKeeperApi>, accepted: AcceptedStream) {
         Ok(session) => session,
         Err(end) => return report(&api, &end),
     };
-    let wake = api.tree.as_it_is().watches.connect(origin.connection);
+    let wake = api.tree.as_it_is().watches.connect(origin.connection, session.terms.id);
     let mut client =
         ZooKeeperClient { api, frames, connection, watcher: origin.connection, session, token: None, is_in_use: false };
     let end = client.run(&wake).await;
@@ -152,7 +152,8 @@ impl ZooKeeperClient {
         let frames = {
             let mut tree = self.api.tree.current();
             if let Some(request) = read {
-                reply = TreeRead { api: &self.api, tree: &mut tree, watcher: self.watcher }.run(request);
+                let session = self.session.terms.id;
+                reply = TreeRead { api: &self.api, tree: &mut tree, watcher: self.watcher, session }.run(request);
             }
             // The events come first, and none of a watch that this reply sets can be among them.
             let mut frames = tree.watches.take_events(self.watcher).ok_or(ConnectionEnd::UnreadEvents)?;

@@ -8,6 +8,7 @@ mod connection;
 mod deletions;
 mod frames;
 mod handshake;
+mod hidden;
 mod layout;
 pub mod node;
 mod reads;

@@ -7,12 +7,14 @@ use super::tree::NodeTree;
 use super::watches::WatcherId;
 use super::wire::{EarlierWatch, NodePart, ReadRequest, WatchKind};
 use crate::lazy_store::LazyStore;
+use tidings_agent_base::services::session::SessionId;
 
 /// One read of one connection.
 pub(super) struct TreeRead<'a> {
     pub(super) api: &'a ZooKeeperApi,
     pub(super) tree: &'a mut LazyStore<NodeTree>,
     pub(super) watcher: WatcherId,
+    pub(super) session: SessionId,
 }
 
 impl TreeRead<'_> {
@@ -38,13 +40,13 @@ impl TreeRead<'_> {
 
     fn read(&mut self, path: &str, part: NodePart, watch: bool) -> Result<ZooKeeperReply, ErrorCode> {
         // Only `exists` watches a node that is missing.
-        if watch && (part == NodePart::Stat || self.tree.node(path).is_some()) {
+        if watch && (part == NodePart::Stat || self.tree.node_for(self.session, path).is_some()) {
             self.watch(
                 path,
                 if matches!(part, NodePart::Children { .. }) { WatchKind::Children } else { WatchKind::Data },
             )?;
         }
-        let node = self.tree.node(path).ok_or(ErrorCode::NoNode)?;
+        let node = self.tree.node_for(self.session, path).ok_or(ErrorCode::NoNode)?;
         let stat = (part != NodePart::Children { with_stat: false }).then(|| node.stat());
         let body = match part {
             NodePart::Stat => ReplyBody::Empty,
@@ -58,7 +60,7 @@ impl TreeRead<'_> {
     /// The zxid of the client may be that of another agent, so it does not tell what the client has missed. Each watch
     /// that may have missed something fires.
     fn watch_again(&mut self, path: &str, earlier: EarlierWatch) -> Result<(), ErrorCode> {
-        let event = match (earlier, self.tree.node(path).is_some()) {
+        let event = match (earlier, self.tree.node_for(self.session, path).is_some()) {
             (EarlierWatch::Of(kind @ (WatchKind::Persistent | WatchKind::Recursive)), _) => {
                 return self.watch(path, kind);
             }

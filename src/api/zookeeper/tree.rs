@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use super::hidden::{HIDDEN, HiddenNodes};
 use super::layout::{PathPlace, TreeLayout, split_path};
 use super::node::{path_of, stated_status};
 use super::replies::NodeEvent;
@@ -17,6 +18,7 @@ use tidings_agent_base::catalog::changes::{Changes, Topic};
 use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease};
 use tidings_agent_base::catalog::packed::UnpackedCopy;
 use tidings_agent_base::services::dubbo_mapping::DubboMapping;
+use tidings_agent_base::services::session::SessionId;
 use tidings_core::view::ViewReader;
 
 /// Maximum number of empty folders that their parents list.
@@ -71,10 +73,14 @@ pub(super) struct NodeTree {
     layout: Arc<TreeLayout>,
     /// The nodes that their parents list, and `/`, but for the evicted ones.
     nodes: BTreeMap<Arc<str>, TreeNode>,
+    hidden: HiddenNodes,
     empty_folders: BTreeSet<Arc<str>>,
     zxid: i64,
     mapping_cursor: usize,
 }
+
+/// The new contents by the names of their entries; `None` deletes one.
+type NodeChanges = BTreeMap<String, Option<NodeContent>>;
 
 /// A folder that no parent lists.
 static UNLISTED_FOLDER: TreeNode = TreeNode::new(NodeContent::Folder, 0);
@@ -84,6 +90,14 @@ impl LazyStore<NodeTree> {
     pub(super) fn node(&mut self, path: &str) -> Option<&TreeNode> {
         self.load_beside(path.as_bytes());
         self.nodes.get(path).or_else(|| (self.layout.place(path) == PathPlace::Folder).then_some(&UNLISTED_FOLDER))
+    }
+
+    /// The node that a session finds at a valid path. It finds its own nodes even if they get no calls.
+    pub(super) fn node_for(&mut self, session: SessionId, path: &str) -> Option<&TreeNode> {
+        if self.hidden.of_session(path, session).is_some() {
+            return self.hidden.of_session(path, session);
+        }
+        self.node(path)
     }
 
     /// The names of the children of a node.
@@ -103,6 +117,7 @@ impl NodeTree {
             watches,
             layout: Arc::clone(&layout),
             nodes: BTreeMap::from([("/".into(), TreeNode::new(NodeContent::Folder, 0))]),
+            hidden: HiddenNodes::default(),
             empty_folders: BTreeSet::new(),
             zxid: 0,
             mapping_cursor: 0,
@@ -203,12 +218,25 @@ impl NodeTree {
     fn next_zxid(&self) -> i64 {
         zxid_at(unix_ms().cast_signed()).max(self.zxid + 1)
     }
-}
 
-impl EntryStore for NodeTree {
-    type Content = NodeContent;
+    /// Applies the changes of hidden nodes, and returns the others.
+    fn apply_hidden(&mut self, changes: NodeChanges) -> NodeChanges {
+        let (hidden, listed): (NodeChanges, NodeChanges) =
+            changes.into_iter().partition(|(name, _)| name.starts_with(HIDDEN));
+        for (name, content) in hidden {
+            let path = &name[HIDDEN.len()..];
+            if let Some(content) = content {
+                self.zxid = self.next_zxid();
+                self.hidden.set(path, content, self.zxid, self.nodes.contains_key(path), &mut self.watches);
+            } else {
+                self.hidden.remove(path, listed.get(path).and_then(Option::as_ref), &mut self.watches);
+            }
+        }
+        listed
+    }
 
-    fn entries_of(&self, copy: &UnpackedCopy<'_>) -> Vec<DerivedEntry<NodeContent>> {
+    /// The nodes of an instance that all clients find.
+    fn listed_entries(&self, copy: &UnpackedCopy<'_>) -> Vec<DerivedEntry<NodeContent>> {
         if !has_its_node(&copy.listed()) || (copy.is_outweighed && !shows_weight(&copy.listed().instance)) {
             return Vec::new();
         }
@@ -223,12 +251,33 @@ impl EntryStore for NodeTree {
         let path = paths.find(|path| self.layout.is_path_of(path, &instance.service));
         path.map(|path| entry(path, NodeContent::Ephemeral(packed()))).into_iter().collect()
     }
+}
 
-    fn has(&self, path: &str) -> bool {
-        self.nodes.contains_key(path)
+impl EntryStore for NodeTree {
+    type Content = NodeContent;
+
+    fn entries_of(&self, copy: &UnpackedCopy<'_>) -> Vec<DerivedEntry<NodeContent>> {
+        let mut entries = self.listed_entries(copy);
+        let listed = copy.listed();
+        let Some(path) = path_of(&listed.instance) else { return entries };
+        let has_its_client = listed.is_accounted_for() && !has_lost_its_lease(&listed.instance);
+        let is_listed = entries.iter().any(|entry| entry.name == path);
+        if has_its_client && !is_listed && self.layout.is_path_of(path, &listed.instance.service) {
+            let content = NodeContent::Ephemeral(copy.packed.instance.clone());
+            entries.push(DerivedEntry { name: format!("{HIDDEN}{path}"), content, is_written: true, is_hidden: false });
+        }
+        entries
     }
 
-    fn apply(&mut self, changes: BTreeMap<String, Option<NodeContent>>) {
+    fn has(&self, name: &str) -> bool {
+        match name.strip_prefix(HIDDEN) {
+            Some(path) => self.hidden.has(path),
+            None => self.nodes.contains_key(name),
+        }
+    }
+
+    fn apply(&mut self, changes: NodeChanges) {
+        let changes = self.apply_hidden(changes);
         // New nodes come first, so that no watcher sees the service empty in between.
         let mut gone = Vec::new();
         for (path, content) in changes {

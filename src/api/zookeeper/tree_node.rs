@@ -163,6 +163,11 @@ impl NodeContent {
         NodeHead::of(&instance.unpack()).map(|head| (head.session, head.created_ms))
     }
 
+    /// The session of an ephemeral node.
+    pub(super) fn session(&self) -> Option<i64> {
+        self.origin().map(|(session, _)| session)
+    }
+
     fn operator_weight(&self) -> Option<u32> {
         let Self::Ephemeral(instance) = self else { return None };
         operator_weight(&instance.unpack())

@@ -11,6 +11,7 @@ use super::layout::split_path;
 use super::replies::{NodeEvent, write_event};
 use super::wire::WatchKind;
 use tidings_agent_base::http::counters::HttpCounters;
+use tidings_agent_base::services::session::SessionId;
 
 /// Maximum number of watches on one connection.
 const CONNECTION_WATCHES_MAX: usize = 65_536;
@@ -42,6 +43,7 @@ pub(super) struct WatchTable {
 }
 
 struct ZooKeeperWatcher {
+    session: SessionId,
     watches: BTreeSet<(Arc<str>, WatchKind)>,
     /// Whole frames. `None` once they have exceeded their limit, so that the client must connect and read anew.
     events: Option<Vec<u8>>,
@@ -54,9 +56,10 @@ impl WatchTable {
     }
 
     /// Adds a connection. The result is notified of each of its events.
-    pub(super) fn connect(&mut self, id: WatcherId) -> Arc<Notify> {
+    pub(super) fn connect(&mut self, id: WatcherId, session: SessionId) -> Arc<Notify> {
         let wake = Arc::new(Notify::new());
-        let watcher = ZooKeeperWatcher { watches: BTreeSet::new(), events: Some(Vec::new()), wake: Arc::clone(&wake) };
+        let watcher =
+            ZooKeeperWatcher { session, watches: BTreeSet::new(), events: Some(Vec::new()), wake: Arc::clone(&wake) };
         self.watchers.insert(id, watcher);
         wake
     }
@@ -130,6 +133,16 @@ impl WatchTable {
         self.recursive_watchers(path).into_iter().for_each(|id| self.send(id, path, event));
     }
 
+    /// Gives an event only to the one-time watches that one session has on the data of a node, and ends them.
+    pub(super) fn fire_in_session(&mut self, session: SessionId, path: &str, event: NodeEvent) {
+        let is_of_session = |id: &WatcherId| self.watchers.get(id).is_some_and(|watcher| watcher.session == session);
+        let watchers: Vec<_> = self.watchers_of(path, WatchKind::Data).filter(is_of_session).collect();
+        for id in watchers {
+            self.remove(id, path, WatchKind::Data);
+            self.send(id, path, event);
+        }
+    }
+
     pub(super) fn send(&mut self, id: WatcherId, path: &str, event: NodeEvent) {
         let Some(watcher) = self.watchers.get_mut(&id) else { return };
         watcher.events.iter_mut().for_each(|events| write_event(events, event, path));
@@ -155,7 +168,7 @@ mod tests {
     #[test]
     fn a_connection_loses_its_events_and_gets_no_more_watches_beyond_their_limits() {
         let mut table = WatchTable::new(Arc::default());
-        table.connect(1);
+        table.connect(1, 1);
         (0..CONNECTION_WATCHES_MAX).for_each(|n| table.add(1, &format!("/{n}"), WatchKind::Persistent).unwrap());
         assert!(table.add(1, "/more", WatchKind::Data).is_err());
         let long = "x".repeat(UNSENT_EVENT_BYTES_MAX / 2);

@@ -94,6 +94,32 @@ async fn a_node_ends_with_its_connection_and_returns_with_its_session_after_a_re
     assert_eq!(ZkClient::resume(&a, &session).await.unwrap().data(NODE).await.unwrap(), "h:1");
 }
 
+/// Curator's `PersistentNode` creates its node until it exists, and watches it again only after a change or a deletion.
+#[tokio::test]
+async fn only_its_own_session_finds_and_watches_a_node_that_gets_no_calls() {
+    let a = agent("a", &[]).await;
+    let mut owner = ZkClient::open(&a).await;
+    let mut other = ZkClient::open(&a).await;
+    for path in [NODE, "/services/web/2"] {
+        owner.create(path, "h:1", EPHEMERAL).await.unwrap();
+    }
+    let id = NODE.into();
+    let exists = async |client: &mut ZkClient| client.call(3, &[field(NODE), vec![1]]).await.is_ok();
+    a.services.set_maintenance(&id, Some(Maintenance::new("disk"))).await.unwrap();
+    assert_eq!([exists(&mut owner).await, exists(&mut other).await], [true, false]);
+    assert_eq!(owner.data(NODE).await.unwrap(), "h:1");
+
+    a.services.set_maintenance(&id, None).await.unwrap();
+    assert_eq!([exists(&mut owner).await, exists(&mut other).await], [true, true]);
+    a.services.set_weight(&id, 0).await.unwrap();
+    assert_eq!([exists(&mut owner).await, exists(&mut other).await], [true, false]);
+    assert_eq!(ZkClient::open(&a).await.children("/services/web").await.unwrap(), ["2"]);
+    a.services.deregister(&id).await.unwrap();
+    assert_eq!([exists(&mut owner).await, exists(&mut other).await], [false, false]);
+    assert_eq!(owner.events, [3, 2, 2].map(|kind| (kind, NODE.to_owned())));
+    assert_eq!(other.events, [1, 2].map(|kind| (kind, NODE.to_owned())));
+}
+
 #[tokio::test]
 async fn what_needs_consensus_or_storage_is_refused() {
     let a = agent("a", &[]).await;
