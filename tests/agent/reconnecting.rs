@@ -1,7 +1,7 @@
 //! Streams resume, and the commands that keep running outlive a restart of their agent.
 #![cfg(unix)]
 
-use std::io::{BufReader, Write as _};
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::process::Stdio;
 
@@ -48,6 +48,27 @@ fn a_stream_resumes_after_its_last_id_or_begins_with_a_notice() {
         assert!(line_with(&mut resume(&http, path, id), "data: ").contains(part), "{part}");
     }
     line_with(&mut resume(&http, "/v2/messages/t", "id: x"), "400 Bad Request");
+}
+
+/// An `EventSource` cannot read a header, and the commands of 0.1.5 print every event that has data.
+#[test]
+fn a_stream_begins_with_its_id_which_is_an_event_only_for_standard_clients() {
+    let (_a, http) = Process::agent("a", &[]);
+    for path in ["/v2/events", "/v2/messages/t"] {
+        for (accepted, event) in [
+            ("text/event-stream", "event: position\ndata: {\"event\":\"position\"}\n"),
+            ("application/json, text/event-stream, text/plain", ""),
+        ] {
+            let mut stream = TcpStream::connect(&http).expect("it listens");
+            stream.set_read_timeout(Some(PATIENCE)).expect("it can be set");
+            write!(stream, "GET {path} HTTP/1.0\r\nhost: {http}\r\naccept: {accepted}\r\n\r\n").expect("it is sent");
+            let mut stream = BufReader::new(stream);
+            let id = line_with(&mut stream, "x-tidings-event-id").replace("x-tidings-event-", "");
+            let expected = format!(":\n\n{event}{id}\n\n");
+            let body = stream.lines().map(|line| line.expect("in time")).skip_while(|line| !line.is_empty()).skip(1);
+            assert_eq!(body.take(expected.lines().count()).collect::<Vec<_>>(), expected.lines().collect::<Vec<_>>());
+        }
+    }
 }
 
 #[test]

@@ -152,6 +152,7 @@ async function listen(response) {
 }
 
 function happened(event) {
+  if (event.event === 'position') return;
   soonHistory();
   if (waiting) waiting.events.push(event);
   const again = takeEvent(event);

@@ -10,6 +10,7 @@ use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use serde::Serialize;
+use serde_json::json;
 use tokio::sync::{mpsc, watch};
 
 use super::types::FIRST_EVENT_ID;
@@ -33,6 +34,9 @@ const STALLED_AFTER: Duration = Duration::from_secs(1);
 /// Interval of comments, which keep proxies and clients from taking an idle connection for dead.
 const COMMENT_EVERY: Duration = Duration::from_secs(15);
 const COMMENT: &str = ":\n";
+
+/// The name of the event that carries only the first id.
+const POSITION: &str = "position";
 
 /// What a stream sends.
 pub(super) trait EventSource: Send + 'static {
@@ -95,15 +99,30 @@ impl EventStreamPlace {
 
     /// The source exists before the response, so the client misses nothing that happens afterwards.
     pub(super) fn respond(self, source: impl EventSource) -> Response {
-        let first_id = source.id().and_then(|id| HeaderValue::try_from(id.to_string()).ok());
+        self.respond_after(None, source)
+    }
+
+    /// Like [`respond`](Self::respond), for a source with ids. The client gets the first id at once, so it can come
+    /// back with one even if the stream ends before its first event.
+    pub(super) fn respond_with_ids(self, source: impl EventSource, request: &HeaderMap) -> Response {
+        let first_id = source.id();
+        let mut response = self.respond_after(first_id.map(|id| opening(id, request)), source);
+        let value = first_id.and_then(|id| HeaderValue::try_from(id.to_string()).ok());
+        response.headers_mut().extend(value.map(|id| (HeaderName::from_static(FIRST_EVENT_ID), id)));
+        response
+    }
+
+    fn respond_after(self, opening: Option<String>, source: impl EventSource) -> Response {
         let (queue, mut queued) = mpsc::channel(QUEUED_EVENTS_MAX);
+        if let Some(opening) = opening {
+            queue.try_send(opening.into()).expect("the queue is new");
+        }
         tokio::spawn(self.0.panics.clone().contained("sends events over HTTP", self.send(source, queue)));
         let chunks = futures_util::stream::poll_fn(move |context| {
             queued.poll_recv(context).map(|bytes| bytes.map(Ok::<_, std::convert::Infallible>))
         });
         let mut response = with_type(StatusCode::OK, "text/event-stream", Body::from_stream(chunks));
         response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-        response.headers_mut().extend(first_id.map(|id| (HeaderName::from_static(FIRST_EVENT_ID), id)));
         response
     }
 
@@ -111,9 +130,12 @@ impl EventStreamPlace {
     async fn send<S: EventSource>(self, mut source: S, queue: mpsc::Sender<Bytes>) {
         let mut closing = self.0.closing.clone();
         let mut comment = tokio::time::interval(COMMENT_EVERY);
+        if source.id().is_some() {
+            // The opening had the first comment.
+            comment.reset();
+        }
         // Each unsent event holds a receiver.
         let unsent = watch::Sender::new(());
-        let mut has_sent_id = false;
         while let Some(room) = self.wait_for_room(&queue, &unsent, S::QUEUE_BYTES).await {
             let lines = tokio::select! {
                 biased;
@@ -126,12 +148,9 @@ impl EventStreamPlace {
             let Some(lines) = lines else { return };
             let mut text = match source.id() {
                 // Once they have an id, some clients take every empty line for an event.
-                _ if lines == COMMENT && has_sent_id => lines,
-                Some(id) if lines != COMMENT => {
-                    has_sent_id = true;
-                    format!("{lines}id: {id}\n\n")
-                }
-                _ => lines + "\n",
+                Some(_) if lines == COMMENT => lines,
+                Some(id) => format!("{lines}id: {id}\n\n"),
+                None => lines + "\n",
             };
             text.shrink_to_fit();
             let counted = CountedBytes::new(&self.0.counters, text.capacity() as u64);
@@ -175,6 +194,17 @@ impl Drop for EventStreamPlace {
 /// The lines of an event with this name.
 pub(super) fn event_text(name: &str, data: &impl Serialize) -> String {
     format!("event: {name}\ndata: {}\n", serde_json::to_string(data).expect("keys are text"))
+}
+
+/// The first comment and the first id of a stream.
+///
+/// By the standard, an id needs no event. But npm's `eventsource` drops such an id, and httpx-sse takes it for an empty
+/// `message`. So the libraries for server-sent events, which accept no other type, get a whole event. Other clients get
+/// none: the commands of earlier releases would print it, because they read only the lines with data.
+fn opening(id: EventId, request: &HeaderMap) -> String {
+    let accepts_only_events = request.get(header::ACCEPT).is_some_and(|accepted| accepted == "text/event-stream");
+    let event = if accepts_only_events { event_text(POSITION, &json!({ "event": POSITION })) } else { String::new() };
+    format!("{COMMENT}\n{event}id: {id}\n\n")
 }
 
 /// Counts against [`STREAMS_UNSENT_BYTES_MAX`] until it is dropped.

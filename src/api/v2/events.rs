@@ -52,7 +52,7 @@ pub(super) async fn events(
         Some(service) => ReportSource::OneService(http.changes.reports_of(service)),
         None => ReportSource::All(http.registry.events()),
     };
-    Ok(place.respond(WantedEvents { http, reports, wish: EventFilter { names }, has_gap, sent: 0 }))
+    Ok(place.respond_with_ids(WantedEvents { http, reports, wish: EventFilter { names }, has_gap, sent: 0 }, &headers))
 }
 
 enum ReportSource {

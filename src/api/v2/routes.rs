@@ -172,7 +172,8 @@ fn reads() -> Vec<Operation> {
                 "A client that reads too slowly gets the event `lagged` with the number of `lost` events, and should \
                  read the view again. A client that reads less than 64 KiB in 30 s while events wait for it is \
                  disconnected. If a client connects again with the last `id` as `Last-Event-ID`, the stream begins \
-                 with `lagged`, which then has the `reason` `reconnected` and no number.",
+                 with `lagged`, which then has the `reason` `reconnected` and no number. Every stream first gives an \
+                 `id`. With `Accept: text/event-stream`, that comes in the event `position`, which clients ignore.",
             )
             .with(&[EVENTS_OF, EVENT])
             .answers_raw(

@@ -86,7 +86,7 @@ pub(super) async fn subscribe(
         Some(last) => (now, Some(event_text("missed", &DeliveryJson::after_reconnect(last.start != now.start)))),
     };
     drop(recent);
-    Ok(place.respond(SubscriberEvents { api, topic, position, changes, first }))
+    Ok(place.respond_with_ids(SubscriberEvents { api, topic, position, changes, first }, &headers))
 }
 
 impl FollowedTopics {

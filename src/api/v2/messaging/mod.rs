@@ -55,7 +55,8 @@ pub(super) fn operations() -> Vec<Operation> {
                  messages may be missing. It has a `text`, the sender if there is one, and as its `reason` one of \
                  `expired`, `sender_lost`, `policy_changed` and `slow_reader`. A client that connects again sends the \
                  last `id` as `Last-Event-ID`. The stream then resumes, or begins with `missed`. That has \
-                 `restarted: true` if the agent has restarted, and has lost its values.",
+                 `restarted: true` if the agent has restarted, and has lost its values. Every stream first gives an \
+                 `id`. With `Accept: text/event-stream`, that comes in the event `position`, which clients ignore.",
             )
             .with(&[TOPIC])
             .answers_raw(200, EVENT_STREAM, "An endless stream. A comment every 15 s keeps the connection open."),
