@@ -15,6 +15,7 @@ use super::health::CATALOG_ROWS;
 use super::query::ConsulQuery;
 use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::TaggedName;
+use super::unshared::UnsharedExternals;
 use super::{ConsulApi, register};
 use crate::state::HttpState;
 use tidings_agent_base::catalog::index::WatchedSubject;
@@ -26,7 +27,7 @@ use tidings_agent_base::formats::json_body::JsonBody;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::request_json::RequestJson;
 use tidings_agent_base::services::owner::InstanceChange;
-use tidings_agent_base::services::{EXTERNAL_NODE, ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
+use tidings_agent_base::services::{ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
 use tidings_core::ledger::{Replica, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
@@ -196,7 +197,7 @@ pub(super) async fn register(
 
 /// Removes one check of this agent, one instance, or all instances of an external node.
 pub(super) async fn deregister(
-    State(http): State<Arc<HttpState>>,
+    State(ConsulApi { http, unshared, .. }): State<ConsulApi>,
     query: Result<ConsulQuery, ErrorResponse>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
@@ -225,7 +226,7 @@ pub(super) async fn deregister(
     }
     let mut outcome = Ok(());
     let mut failed_owner = None;
-    for (owner, id) in removable(&http, node, service_id) {
+    for (owner, id) in removable(&http, &unshared, node, service_id) {
         // An owner that does not answer is waited for once, and must not keep the instances of other owners registered.
         if failed_owner != Some(owner)
             && let Err(error) = http.services.change_at(owner, &id, InstanceChange::Deregister, http.asker()).await
@@ -256,26 +257,24 @@ fn check_no_other_holder(http: &HttpState, node: &str, check: &str) -> Result<()
 
 /// The instances on a node that belong to one member, each with that owner: those of this agent's own node, of a
 /// configuration, and of earlier releases. `id` selects one instance.
-fn removable(http: &HttpState, node: &str, id: Option<&str>) -> BTreeSet<(NodeId, Key)> {
-    let own = http.registry.id();
+fn removable(http: &HttpState, unshared: &UnsharedExternals, node: &str, id: Option<&str>) -> BTreeSet<(NodeId, Key)> {
     let is_meant = |external: &ExternalNode| {
         external.node.eq_ignore_ascii_case(node)
             && id.is_none_or(|id| *external.id == *id || external.key().as_str() == id)
     };
     let mut found = BTreeSet::new();
-    for local in http.services.instances() {
-        let is_wanted = match &local.external {
-            Some(external) => is_meant(external) && SharedId::of(&local.instance).is_none(),
-            // A request to remove this agent's whole node removes nothing. The agent leaves by `/v1/agent/leave`.
-            None => node.eq_ignore_ascii_case(http.registry.name()) && id == Some(local.instance.id.as_str()),
-        };
-        found.extend(is_wanted.then(|| (own, local.instance.id.clone())));
-    }
-    for service in services_with(&http.reader, |one| !one.instance.is_shared() && one.instance.has_meta(EXTERNAL_NODE))
+    // A request to remove this agent's whole node removes nothing. The agent leaves by `/v1/agent/leave`.
+    if node.eq_ignore_ascii_case(http.registry.name())
+        && let Some(local) = id.and_then(|id| http.services.instance(&id.into()))
+        && local.external.is_none()
     {
-        let present = service.all().iter().filter(|one| one.is_present && SharedId::of(&one.instance).is_none());
-        let meant = present.filter(|one| ExternalNode::of(&one.instance).as_ref().is_some_and(is_meant));
-        found.extend(meant.map(|one| (one.member.peer.id, one.instance.id.clone())));
+        found.insert((http.registry.id(), local.instance.id.clone()));
+    }
+    for one in unshared.all(&http.changes, &http.reader) {
+        let belongs_to_member = one.is_present && SharedId::of(&one.instance).is_none();
+        if belongs_to_member && ExternalNode::of(&one.instance).as_ref().is_some_and(is_meant) {
+            found.insert((one.member.peer.id, one.instance.id.clone()));
+        }
     }
     found
 }

@@ -16,6 +16,7 @@ mod register;
 mod shape;
 mod summaries;
 mod texts;
+mod unshared;
 mod warnings;
 
 use std::borrow::Cow;
@@ -41,6 +42,7 @@ use tidings_agent_base::catalog::memo::InstanceMemo;
 use tidings_agent_base::catalog::spellings::Spellings;
 use tidings_agent_base::http::error_response::{ErrorResponse, check_service, with_type};
 use tidings_core::view::Service;
+use unshared::UnsharedExternals;
 use warnings::RegistrationWarnings;
 
 const JSON: &str = "application/json";
@@ -55,6 +57,7 @@ pub(super) struct ConsulApi {
     shapes: Arc<ConsulShapes>,
     indexes: Arc<ChangeIndexes>,
     warnings: Arc<RegistrationWarnings>,
+    unshared: Arc<UnsharedExternals>,
     turns: Arc<AtomicUsize>,
     events: events::RecentEvents,
 }
@@ -90,7 +93,15 @@ impl ConsulApi {
         let indexes = ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, local).following(&http.changes);
         let indexes = Arc::new(indexes.ignoring_case(Arc::clone(&shapes.spellings)));
         http.follow(&indexes, Some(http.services.changed_services()));
-        Self { events: events::collect(&http), http, shapes, indexes, warnings: Arc::default(), turns: Arc::default() }
+        Self {
+            events: events::collect(&http),
+            http,
+            shapes,
+            indexes,
+            warnings: Arc::default(),
+            unshared: Arc::default(),
+            turns: Arc::default(),
+        }
     }
 
     /// A number that grows with each call.

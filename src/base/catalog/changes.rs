@@ -228,7 +228,7 @@ impl Changes {
 }
 
 impl ChangedServices {
-    pub(crate) fn add(&mut self, more: Self) {
+    pub fn add(&mut self, more: Self) {
         match (&mut *self, more) {
             (Self::These(names), Self::These(more)) => names.extend(more),
             _ => *self = Self::All,
@@ -248,8 +248,7 @@ impl ChangedServices {
     }
 
     /// The services that still exist. Decoding them leaves them packed in the view.
-    #[cfg_attr(not(any(feature = "nacos", feature = "zookeeper")), allow(dead_code, reason = "only Dubbo needs it"))]
-    pub(crate) fn peek(self, reader: &ViewReader) -> Vec<Arc<Service>> {
+    pub fn peek(self, reader: &ViewReader) -> Vec<Arc<Service>> {
         match self {
             Self::These(names) => names.iter().filter_map(|name| reader.peek(name)).collect(),
             Self::All => reader.services(),
