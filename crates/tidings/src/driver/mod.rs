@@ -77,7 +77,6 @@ pub use self::stall_log::{StallClass, StallSummary};
 pub use self::warning_text::warning_text;
 pub(crate) use self::watchdog::WatchedLoop;
 pub use self::watchdog::{LoopProbe, STALLED_META};
-use crate::NODE_LOG;
 use crate::driver::explanation::Stories;
 use crate::driver::gate::Gate;
 use crate::driver::hub::Hub;
@@ -104,6 +103,7 @@ use crate::store::data_dir::DataDirError;
 use crate::store::recorder::{RecordError, RecordPlan, Recorder};
 use crate::trust::expiry::warn_of_expiry;
 use crate::trust::rotate::{Rotation, Trust, TrustError};
+use crate::{LIFECYCLE_LOG, NODE_LOG};
 use tidings_core::effect::Input;
 use tidings_core::member_writes::ProgramWrites;
 use tidings_core::membership::{NodeId, Peer};
@@ -724,6 +724,10 @@ impl Driver {
             DriverCommand::Canary => drop(self.effects.handle_input(Input::Canary)),
             DriverCommand::StartAlone => self.effects.start_alone(),
             DriverCommand::Drain { within, done } => {
+                // On the caller's thread, this line could overtake that of a change which the caller has seen.
+                if !self.effects.node().is_draining() {
+                    tracing::info!(target: LIFECYCLE_LOG, member = %self.shared.name, timeout = ?within, "draining");
+                }
                 let last = LastRequests::new(&self.shared, &self.effects.node().own_instances(), within);
                 let heard = self.effects.handle_until_confirmed(Input::Drain(within.min(CONFIRM_WAIT_MAX)));
                 tokio::spawn(last.close_gate(heard, done));

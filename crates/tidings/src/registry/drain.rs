@@ -127,12 +127,9 @@ pub(super) fn announce_drain(
     driver: &DriverHandle,
     timeout: Duration,
 ) -> Result<oneshot::Receiver<Arc<DeliveryResult>>, StopReason> {
-    let had_begun = driver.shared().has_drain_begun.swap(true, Ordering::Relaxed);
+    driver.shared().has_drain_begun.store(true, Ordering::Relaxed);
     let (done, heard) = oneshot::channel();
     driver.send(DriverCommand::Drain { within: timeout, done })?;
-    if !had_begun {
-        tracing::info!(target: LIFECYCLE_LOG, member = %driver.shared().name, ?timeout, "draining");
-    }
     Ok(heard)
 }
 
