@@ -58,6 +58,10 @@ enum CaseStep {
         client: usize,
         agent: HostIndex,
     },
+    RemovePrefix {
+        client: usize,
+        agent: HostIndex,
+    },
 }
 
 impl HistoryCase {
@@ -88,6 +92,7 @@ impl CaseStep {
                 (agent, client, request)
             }
             Self::Remove { client, agent } => (agent, client, run.clients[client].ask_to_remove()),
+            Self::RemovePrefix { client, agent } => (agent, client, run.clients[client].ask_to_remove_prefix()),
         };
         run.fleet.request(agent, client, request, &run.clients[client].rights);
         run.hear_answers()
@@ -126,6 +131,20 @@ fn a_stand_in_keeps_the_calls_until_the_rebooted_holder_has_checked_the_entry() 
     ];
     let case = HistoryCase { agents: 3, clients: vec![ClientKind::Lasting], steps };
     for seed in 1..=10 {
+        assert_eq!(case.violation(seed), None);
+    }
+}
+
+#[test]
+fn a_removal_by_prefix_at_a_stand_in_shows_at_once() {
+    let steps = vec![
+        (3_000, CaseStep::Register { client: 0, agent: 0 }),
+        (5_000, CaseStep::Fault(AgentFault::Leave(0))),
+        (12_000, CaseStep::RemovePrefix { client: 0, agent: 1 }),
+        (16_000, CaseStep::Fault(AgentFault::Start(0))),
+    ];
+    let case = HistoryCase { agents: 2, clients: vec![ClientKind::Lasting], steps };
+    for seed in 1..=5 {
         assert_eq!(case.violation(seed), None);
     }
 }

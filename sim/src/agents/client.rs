@@ -18,6 +18,7 @@ use super::entries::EntryModel;
 use super::model::{InstanceModel, ModelEffect, ModelState, REASON};
 use super::plan::AgentCondition;
 use super::process::{AgentAnswer, AgentRequest};
+use super::removals::RemovalModel;
 use crate::world::HostIndex;
 
 pub(super) const SERVICE: &str = "web";
@@ -82,6 +83,8 @@ pub(super) struct SimulatedClient {
     pub(super) is_at_holders_address: bool,
     /// `None` unless its last registration is that of an entry, and it has not asked for a removal since.
     pub(super) entry: Option<EntryModel>,
+    /// `None` unless its last request has removed an entry.
+    pub(super) removal: Option<RemovalModel>,
 }
 
 impl SimulatedClient {
@@ -109,6 +112,7 @@ impl SimulatedClient {
             rights: WriteRights::OPEN,
             is_at_holders_address: false,
             entry: None,
+            removal: None,
         }
     }
 
@@ -127,6 +131,7 @@ impl SimulatedClient {
         if let Some(entry) = &mut self.entry {
             entry.note_end_of(host);
         }
+        self.removal.take_if(|removal| removal.agent == host);
         if let Some(informed) = self.informed.as_mut().filter(|_| !keeps_its_disk || self.written_at != Some(host)) {
             informed.remove(&host);
         }
@@ -187,6 +192,13 @@ impl SimulatedClient {
         AgentRequest::Remove(Removal::Id(self.id(), Retention::Lasting))
     }
 
+    /// Asks for the removal of all ids with its key as their prefix, as Consul's catalog does.
+    #[cfg(test)]
+    pub(super) fn ask_to_remove_prefix(&mut self) -> AgentRequest {
+        (self.open, self.is_wanted, self.entry) = (Some(ModelEffect::Remove), false, None);
+        AgentRequest::Remove(Removal::Prefix(SharedId::prefix(IdSpace::Etcd, self.key.as_str())))
+    }
+
     /// Takes the answer of `agent`, and returns what was asked. `next` is the agent to try after a failure.
     pub(super) fn hear(&mut self, answer: AgentAnswer, agent: HostIndex, next: HostIndex, now: Time) -> ModelEffect {
         let effect = self.open.take().expect("an agent answers each request once");
@@ -206,6 +218,9 @@ impl SimulatedClient {
             (_, AgentAnswer::NotFound | AgentAnswer::TryAgain) => {}
             (_, AgentAnswer::Done) => {
                 self.model.acknowledge(effect);
+                if effect == ModelEffect::Remove && self.has_lasting_removals() {
+                    self.removal = Some(RemovalModel::new(agent));
+                }
                 (self.must_register, self.written_at) = (false, Some(agent));
                 self.informed.iter_mut().for_each(|informed| *informed = [agent].into());
             }
@@ -227,6 +242,11 @@ impl SimulatedClient {
             false => self.model.allows_version(seen),
         };
         if is_allowed || !self.is_modelled { Ok(()) } else { Err(format!("is {seen:?}; allowed is {:?}", self.model)) }
+    }
+
+    /// With small bounds, a removal is forgotten within seconds.
+    fn has_lasting_removals(&self) -> bool {
+        self.kind == ClientKind::Lasting && self.is_modelled && !self.has_small_bounds
     }
 
     fn is_informed(&self, agent: HostIndex) -> bool {
@@ -275,6 +295,7 @@ impl SimulatedClient {
 
     fn registration(&mut self) -> (ModelEffect, AgentRequest) {
         self.version += 1;
+        self.removal = None;
         (self.is_wanted, self.must_register) = (true, true);
         let (key, value) = match self.kind {
             ClientKind::Lasting => (ETCD_LEASE, "0/0".to_owned()),

@@ -126,6 +126,16 @@ impl AgentFleet {
         (0..self.agents_len()).filter(is_informed).collect()
     }
 
+    /// The running members that have the same records as an agent which has published all its writes.
+    pub(super) fn with_records_of(&self, agent: HostIndex) -> impl Iterator<Item = (HostIndex, &AgentProcess)> {
+        let records = |host| self.world.node(host).map(|node| node.digest().records);
+        let has_published = self.serving(agent).is_some_and(AgentProcess::is_idle);
+        let has_same = move |host: &HostIndex| {
+            has_published && self.world.ground_truth().runs_normally(*host) && records(*host) == records(agent)
+        };
+        (0..self.hosts.len()).filter(has_same).filter_map(|host| Some((host, self.hosts[host].process.as_ref()?)))
+    }
+
     /// Whether the next start on a host has all that its agent has acknowledged.
     pub(super) fn keeps_its_disk(&self, host: HostIndex) -> bool {
         self.hosts[host].disk.is_some() && !self.hosts[host].is_lost

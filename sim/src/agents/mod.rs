@@ -3,7 +3,8 @@
 //! The agents run the [writes](tidings_writes) and the journals of real agents on simulated nodes. An agent must
 //! save a copy before it publishes it, and read back what it has acknowledged. After the faults, all views must agree
 //! with the model, and exactly one agent must hold each instance. All the time, entries must be listed without a gap,
-//! writes without rights must be refused, and saved health must not pass for proof of health.
+//! removals must show as soon as their records arrive, writes without rights must be refused, and saved health must
+//! not pass for proof of health.
 
 #[cfg(test)]
 mod cases;
@@ -15,6 +16,7 @@ mod long_faults;
 mod model;
 mod plan;
 mod process;
+mod removals;
 mod rights;
 mod saved_health;
 
@@ -45,6 +47,8 @@ const REBOOTS_EVERY: u64 = 4;
 
 /// How long after the faults the members must have found each other.
 const SETTLED_WITHIN: Duration = Duration::from_secs(120);
+
+const REMOVALS_CHECKED_EVERY: Duration = Duration::from_millis(250);
 
 /// The result of one history.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -125,11 +129,12 @@ struct HistoryRun {
     /// What has happened, each with its time and its client. A fault has no client.
     log: Vec<(Time, Option<usize>, String)>,
     acknowledged: usize,
+    removals_checked_at: Time,
 }
 
 impl HistoryRun {
     const fn new(fleet: AgentFleet, clients: Vec<SimulatedClient>, rng: Xoshiro256PlusPlus) -> Self {
-        Self { fleet, clients, rng, log: Vec::new(), acknowledged: 0 }
+        Self { fleet, clients, rng, log: Vec::new(), acknowledged: 0, removals_checked_at: Time::ZERO }
     }
 
     fn run(&mut self, plan: &HistoryPlan) -> Result<(), String> {
@@ -226,6 +231,22 @@ impl HistoryRun {
         Ok(())
     }
 
+    fn check_removals(&mut self) -> Result<(), String> {
+        if self.fleet.now() < self.removals_checked_at + REMOVALS_CHECKED_EVERY {
+            return Ok(());
+        }
+        self.removals_checked_at = self.fleet.now();
+        for (number, client) in self.clients.iter_mut().enumerate() {
+            if let Some(removal) = &mut client.removal
+                && let Err(what) = removal.check(&client.key, &self.fleet)
+            {
+                let now = DisplayTime(self.fleet.now());
+                return Err(self.with_history(Some(number), &format!("{what}, after {now}")));
+            }
+        }
+        Ok(())
+    }
+
     fn hear_answers(&mut self) -> Result<(), String> {
         for GivenAnswer { agent, client: number, answer } in self.fleet.take_answers() {
             let client = &mut self.clients[number];
@@ -247,6 +268,7 @@ impl HistoryRun {
         for host in ended {
             self.clients.iter_mut().for_each(|client| client.note_end_of(host, self.fleet.keeps_its_disk(host)));
         }
+        self.check_removals()?;
         self.check_snapshots()
     }
 

@@ -19,6 +19,7 @@ pub(super) struct HandOver {
 #[derive(Default, Debug)]
 pub(super) struct HandOvers {
     deadlines: BTreeSet<(Time, SharedId)>,
+    ids: BTreeSet<SharedId>,
     rules_hash: u64,
     has_new_rules: bool,
 }
@@ -31,8 +32,17 @@ impl HandOvers {
     pub(super) fn replace(&mut self, id: &SharedId, before: Option<HandOver>, after: Option<HandOver>) {
         if let Some(before) = before {
             self.deadlines.remove(&(before.until, id.clone()));
+            self.ids.remove(id);
         }
-        self.deadlines.extend(after.map(|after| (after.until, id.clone())));
+        if let Some(after) = after {
+            self.deadlines.insert((after.until, id.clone()));
+            self.ids.insert(id.clone());
+        }
+    }
+
+    /// The ids in a hand-over that begin with this prefix. No replica of them may be left.
+    pub(super) fn ids_with_prefix(&self, prefix: &SharedId) -> impl Iterator<Item = &SharedId> {
+        self.ids.range(prefix..).take_while(move |id| id.starts_with(prefix))
     }
 
     /// The ids whose hand-over must end now.

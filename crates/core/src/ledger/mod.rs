@@ -171,7 +171,8 @@ impl Ledger {
                 let stated = stated.take_while(|one| one.subject.starts_with(&statement.subject));
                 let changed = stated.filter(|one| one.claim.is_change() || one.claim == Claim::HolderAway);
                 let changed = changed.map(|one| &one.subject);
-                self.replicas.ids_with_prefix(&statement.subject).chain(changed).cloned().collect()
+                let handed_over = self.hand_overs.ids_with_prefix(&statement.subject);
+                self.replicas.ids_with_prefix(&statement.subject).chain(changed).chain(handed_over).cloned().collect()
             }
             Claim::SessionClosed(session) => {
                 self.replicas.ids_of_session(session).chain(self.store.ids_of_session(session)).cloned().collect()
