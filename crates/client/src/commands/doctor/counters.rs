@@ -12,6 +12,8 @@ const ANSWERED_PERMILLE_MIN: u64 = 950;
 /// The end of a certificate is reported this long before it comes, as by the alert `TidingsCertificateExpires`.
 const CERTIFICATE_NOTICE_SECONDS: i64 = 14 * 86_400;
 
+const CUT_LINK_CAUSE: &str = "a cut link to a suspect member is the likely cause";
+
 const MEMBER_CERTIFICATE_END: &str = "member_certificate_end_seconds";
 
 pub(super) fn about_certificates(report: &mut DoctorReport, stats: &StatsJson) {
@@ -40,6 +42,10 @@ fn certificate_end(stats: &StatsJson, gauge: &str) -> Option<Timestamp> {
 const STREAMS_FAILED: [&str; 3] =
     ["stream_handshakes_failed", "stream_inbound_failed", "stream_outbound_requests_failed"];
 
+const STREAMS_FAILED_CAUSES: &str = "streams have failed: a cut link between two hosts, a path that passes small \
+    datagrams but not those of 1,200 bytes (MTU), other keys, other or expired certificates, a revoked member that \
+    still runs, or members that crashed meanwhile";
+
 /// The only gauge among the metrics that are judged by their growth.
 const LEFT_OUT: &str = "saved_view_left_out";
 
@@ -64,6 +70,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
     };
     let lately = stats.earlier.as_ref().map(|earlier| format!("in the last {}", age(earlier.ago_ms)));
     let lately = lately.as_deref().unwrap_or("since the start");
+    let cut_link = report.has_suspects.then_some(CUT_LINK_CAUSE);
     let answered = stats.stats.get("probes_answered_permille").copied();
     match answered {
         None => {}
@@ -75,7 +82,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
             Grade::Warn,
             "udp",
             format!("only {:.1} % of probes are answered", permille as f64 / 10.0),
-            "datagrams are lost: look at tidings rtt, and at the load of both sides",
+            cut_link.unwrap_or("datagrams are lost: look at tidings rtt, and at the load of both sides"),
         ),
     }
     let mut judge = |check: &str, names: &[&str], next: &str| match listed(names) {
@@ -90,8 +97,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
     let cause = if certificate_end(stats, MEMBER_CERTIFICATE_END).is_some_and(|end| end < Timestamp::now()) {
         "streams fail, because the certificate of --tls-cert has expired"
     } else {
-        "streams have failed: a path that passes small datagrams but not those of 1,200 bytes (MTU), other keys, \
-         other or expired certificates, a revoked member that still runs, or members that crashed meanwhile"
+        cut_link.unwrap_or(STREAMS_FAILED_CAUSES)
     };
     judge("quic", &STREAMS_FAILED, cause);
     // The counters `stream_inbound_...refused` are not listed: a member that answers many joins at once refuses some,

@@ -28,18 +28,26 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
     if by_state.is_empty() {
         report.ok("members", format!("all {reachable} are reachable"));
     }
+    report.has_suspects = by_state.contains_key("suspect");
     report.is_only_member = reachable == 1;
     report.unreachable = members.members.iter().filter(|member| member.state == MemberState::Unreachable).count();
     for (state, names) in by_state {
         let first = names.first().map(String::as_str).unwrap_or_default();
         let (result, next) = match state {
             "restarting" => (Grade::Warn, format!("wait until {first} is back before you restart another agent")),
-            "suspect" => (Grade::Warn, format!("tidings explain {first}: others may still reach it")),
+            "suspect" => (Grade::Warn, advice_on_cut_link(first)),
             "down" => (Grade::Wrong, format!("start it again; if it is gone for good, tidings forget {first}")),
             _ => (Grade::Wrong, format!("tidings explain {first}; if it is gone for good, tidings forget {first}")),
         };
         report.say(result, "members", format!("{} {state}: {}", names.len(), named(&names)), next);
     }
+}
+
+fn advice_on_cut_link(member: &str) -> String {
+    format!(
+        "if that lasts, the link to {member} is cut while others reach it: look at the firewall rules and routes \
+         between the two hosts, and at tidings explain {member}"
+    )
 }
 
 /// Says what is wrong with the members that do not answer, as far as that is known.

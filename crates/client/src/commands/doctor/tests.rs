@@ -38,6 +38,18 @@ fn members_that_are_not_reachable_are_named_with_what_to_do() {
 }
 
 #[test]
+fn a_cut_link_is_the_likely_cause_of_a_suspect_member_and_of_its_lost_probes_and_streams() {
+    let mut report = DoctorReport::default();
+    about_members(&mut report, &list(&[json!({ "member": "b", "state": "suspect" })]));
+    let stats = json!({ "probes_sent": 9, "probes_answered_permille": 800, "stream_handshakes_failed": 2 });
+    about_stats(&mut report, &counters(stats));
+    let warnings = report.findings.iter().filter(|finding| text(finding, "/result") == "warn");
+    let advice: Vec<_> = warnings.map(|finding| text(finding, "/next")).collect();
+    assert_eq!(advice.len(), 3, "{advice:?}");
+    assert!(advice.iter().all(|next| next.contains("cut") && !next.contains("MTU")), "{advice:?}");
+}
+
+#[test]
 fn an_unreachable_member_is_not_reported_again_as_disagreeing() {
     let member = |name: &str, state: &str| json!({ "member": name, "state": state });
     let agreement = typed(json!({ "agreeing": 2, "members": 3, "share": 0.7, "fingerprint": "" }));
