@@ -39,8 +39,8 @@ const ENDINGS: [(&[&str], &str); 12] = [
     (&["_p50_ms", "_p95_ms", "_p99_ms", "_p99.9_ms", "_max_ms"], "detect_median"),
     (
         &["_ms"],
-        "avoided_all avoided_last ejected_last fault1_healed fault1_noticed_first fault1_noticed_last heal \
-         joined settled",
+        "avoided_all avoided_last cut_noticed ejected_last fault1_healed fault1_noticed_first fault1_noticed_last \
+         heal joined settled",
     ),
     (&["_max_ms"], "cut_avoided_after two_minds"),
     (&["_max"], "ghosts state_changes_per_min"),

@@ -19,6 +19,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("all-frozen", include_str!("../scenarios/all-frozen.toml")),
     ("all-restart", include_str!("../scenarios/all-restart.toml")),
     ("all-restart-nothing", include_str!("../scenarios/all-restart-nothing.toml")),
+    ("any-link-cut", include_str!("../scenarios/any-link-cut.toml")),
     ("blinking-link", include_str!("../scenarios/blinking-link.toml")),
     ("blocked-nodes", include_str!("../scenarios/blocked-nodes.toml")),
     ("bursty-mobile", include_str!("../scenarios/bursty-mobile.toml")),
@@ -159,6 +160,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("whole-service-pauses", include_str!("../scenarios/whole-service-pauses.toml")),
     ("zones-apart", include_str!("../scenarios/zones-apart.toml")),
     ("zones-apart-long", include_str!("../scenarios/zones-apart-long.toml")),
+    ("zones-cut", include_str!("../scenarios/zones-cut.toml")),
 ];
 
 /// The text of a scenario of the library.

@@ -12,6 +12,7 @@ use crate::formats::consul_original::ConsulOriginal;
 use tidings_core::ledger::metadata::zone_of_instance;
 use tidings_core::membership::MemberState;
 use tidings_core::records::InstanceStatus;
+use tidings_core::view::calls::has_kept;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{Service, ServiceInstance};
 
@@ -172,7 +173,7 @@ impl CachedSelection {
 /// The instances that only the earlier snapshots have, and those that only the later ones have. `None` if they are too
 /// many, or if instances are kept: one change then decides about the calls of all.
 fn differences<'s>(before: &'s [Arc<Service>], after: &'s [Arc<Service>]) -> Option<[Vec<ListedInstance<'s>>; 2]> {
-    if before.len() != after.len() || before.iter().chain(after).any(|service| service.kept().is_some()) {
+    if before.len() != after.len() || before.iter().chain(after).any(has_kept) {
         return None;
     }
     let identity = |one: &ServiceInstance| (Arc::as_ptr(&one.instance), Arc::as_ptr(&one.member), one.is_present);

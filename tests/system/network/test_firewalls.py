@@ -1,4 +1,4 @@
-"""Tests that firewalls and forged packets put none of twenty healthy members out of a view."""
+"""Tests that firewalls and forged packets put no healthy member out of a view."""
 
 import itertools
 import os
@@ -9,7 +9,7 @@ import time
 from datetime import datetime
 
 import pytest
-from harness.agents import count_events
+from harness.agents import GOSSIP_PORT, count_events
 from harness.hosts import firewall, udp_counter
 from harness.waiting import until
 
@@ -104,6 +104,25 @@ def test_one_cluster_lives_through_firewalls_and_forged_packets(machine):
 
     forge_a_thousand_errors_a_second(members, attacker)
     reject_datagrams_for_a_second(members)
+
+
+def test_behind_a_firewall_for_gossip_an_instance_gets_calls_only_if_no_other_can(machine):
+    # Of the links from the first agent, those to its observer and its successor are two at most.
+    first, *hidden, last = machine.start_cluster(*[""] * 6)
+    for port, agent in enumerate([*hidden[:3], last], 80):
+        agent.register("web", agent.name, port=port)
+        agent.register(f"only-{port}", f"only-{port}", port=port)
+
+    def called(service):
+        return [one["Service"]["Port"] for one in first.call(f"/v1/health/service/{service}?passing")]
+
+    until("all instances get calls", lambda: len(called("web")) == 4)
+    ports = ", ".join(str(GOSSIP_PORT + number) for number in (1, 2, 3))
+    with firewall(f"udp sport {GOSSIP_PORT} udp dport {{ {ports} }} drop"):
+        until("the cut links are avoided", lambda: called("web") == [83], 90)
+        assert [called(f"only-{port}") for port in (80, 81, 82)] == [[80], [81], [82]]
+        assert len(last.call("/v2/members?state=reachable")["members"]) == 6
+    until("the instances get calls again", lambda: len(called("web")) == 4)
 
 
 def forge_a_thousand_errors_a_second(members, attacker):

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
-use tidings_core::view::calls::{CallVerdict, JudgedEntry, judged_at, judged_unhealthy};
+use tidings_core::view::calls::{CallVerdict, JudgedEntry, has_kept, judged_at, judged_unhealthy};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{PackedEntry, ViewReader};
 
@@ -49,7 +49,10 @@ impl ReportedCalls {
         let (name, place) = (&listed.instance.service, (listed.member_id, listed.instance.id.clone()));
         let service = self.reader.service(name);
         // Only kept instances depend on the others of their service.
-        if let Some(due) = self.due.as_mut().filter(|_| service.as_ref().is_some_and(|one| one.kept().is_some())) {
+        if let Some(due) = &mut self.due
+            && !due.contains(name)
+            && service.as_ref().is_some_and(has_kept)
+        {
             due.insert(Arc::clone(name));
         }
         let found = service.as_ref().and_then(|service| judged_at(service, place.0, &place.1));

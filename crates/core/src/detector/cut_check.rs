@@ -1,5 +1,7 @@
-//! Decides when this member avoids a suspect that others have not confirmed: when the suspect has left more probes in a
-//! row unanswered than packet loss explains. The link to it is then cut, even if other members reach it.
+//! Decides when this member avoids another one on its own: when that has left more probes in a row unanswered than
+//! packet loss explains. The link to it is then cut, even if other members reach it.
+//!
+//! A check runs beside a suspicion, or as a **link check** for a member that is under no suspicion.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,8 +10,10 @@ use super::DetectorAction;
 use super::DetectorMechanism;
 use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::probe_rotation::ProbeRotation;
-use super::prober::Prober;
-use crate::membership::{NodeId, Peer};
+use super::prober::{AWAITED_FOR, Prober};
+use crate::membership::history::Observation;
+use crate::membership::roster::Roster;
+use crate::membership::{MemberState, NodeId, Peer};
 use crate::time::Time;
 
 /// The accepted chance that the measured packet loss alone makes a link look cut.
@@ -27,6 +31,7 @@ const PROBES_PER_TIMEOUT: u32 = 5;
 #[derive(Debug)]
 struct CutCheck {
     peer: Peer,
+    is_link_check: bool,
     unanswered: usize,
     /// The probe timeout at the start. Helpers that reach the suspect worsen the local health score, which must not
     /// slow down the check.
@@ -39,51 +44,82 @@ struct CutCheck {
     allowed_pause: Duration,
 }
 
-/// The suspects that are not avoided yet. Any answer of a suspect ends its check.
+/// The checks that are under way, and what link checks have found. Any answer of a member ends its check.
 #[derive(Default, Debug)]
-pub(super) struct CutChecks(BTreeMap<NodeId, CutCheck>);
+pub(super) struct CutChecks {
+    open: BTreeMap<NodeId, CutCheck>,
+    /// The members that a link check has found behind a cut. They are not among the suspects: others observe them, and
+    /// a suspicion of each would only add to the traffic and to the chance of a wrong report.
+    behind_cuts: ProbeRotation,
+}
 
 impl CutChecks {
-    /// Begins to check the link to a member that has not answered the probes of `burst`, unless that is under way.
+    /// Begins to check the link to a suspect that has not answered the probes of `burst`, unless that is under way.
     pub(super) fn begin(&mut self, now: Time, burst: &ProbeBurst, prober: &Prober) {
-        let (peer, unanswered, timeout) = (burst.peer, burst.probes.len(), prober.timeout_after_loss(burst.peer.id));
-        self.0.entry(peer.id).or_insert(CutCheck {
-            peer,
-            unanswered,
-            timeout,
-            is_complete: false,
-            next_at: now,
+        let check = CutCheck {
+            unanswered: burst.probes.len(),
             silent_since: burst.began(now),
-            allowed_pause: Duration::ZERO,
-        });
+            ..CutCheck::new(now, burst.peer, prober)
+        };
+        self.open.entry(burst.peer.id).or_insert(check);
+    }
+
+    /// Begins a link check, unless a check is under way. The member may stand still for `pause`. Only its observer
+    /// knows how late it can be, so the check waits for as long as answers are accepted.
+    pub(super) fn begin_link_check(&mut self, now: Time, peer: Peer, pause: Duration, prober: &Prober) {
+        let allowed_pause = pause.max(AWAITED_FOR);
+        let check = CutCheck { is_link_check: true, allowed_pause, ..CutCheck::new(now, peer, prober) };
+        self.open.entry(peer.id).or_insert(check);
+    }
+
+    /// The number of checks that still send probes.
+    pub(super) fn probing_len(&self) -> usize {
+        self.open.values().filter(|check| !check.is_complete).count()
     }
 
     /// Returns when the pause ends. A check outlasts the stalls of this process, so it knows when the silence began.
     pub(super) fn allow_pause(&mut self, id: NodeId, pause: Duration) -> Option<Time> {
-        let check = self.0.get_mut(&id)?;
-        check.allowed_pause = pause;
+        let check = self.open.get_mut(&id)?;
+        check.allowed_pause = check.allowed_pause.max(pause);
         Some(check.silent_since + pause)
     }
 
     pub(super) fn remove(&mut self, id: NodeId) {
-        self.0.remove(&id);
+        self.open.remove(&id);
+    }
+
+    /// Notes that a member has answered. Returns whether a link check had found it behind a cut.
+    pub(super) fn note_answer(&mut self, id: NodeId) -> bool {
+        self.remove(id);
+        self.behind_cuts.remove(id)
+    }
+
+    /// Probes a few of the members that link checks have found behind a cut. Returns whether there are any.
+    pub(super) fn probe_behind_cuts(&mut self, now: Time, roster: &Roster, prober: &mut Prober) -> bool {
+        self.behind_cuts.retain(|id| roster.get(*id).is_some_and(|entry| entry.state == MemberState::Suspect));
+        let few = self.behind_cuts.next_few();
+        for entry in few.iter().filter_map(|id| roster.get(*id)) {
+            prober.send_ping(now, *entry.peer, ProbePurpose::LinkCheck);
+        }
+        !few.is_empty()
     }
 
     /// When [`step`](Self::step) must be called next; `None` if no check is under way.
     pub(super) fn next_at(&self) -> Option<Time> {
-        self.0.values().map(|check| check.next_at).min()
+        self.open.values().map(|check| check.next_at).min()
     }
 
     /// Waits a whole timeout after a stall of this process, because answers may not have been read yet.
     pub(super) fn handle_stall(&mut self, now: Time) {
-        self.0.values_mut().for_each(|check| check.next_at = now + check.timeout);
+        self.open.values_mut().for_each(|check| check.next_at = now + check.timeout);
     }
 
-    /// Sends the probes that are due, and has the members avoided that answered none. A check ends when its
-    /// member is no longer one of the `suspects`.
+    /// Sends the probes that are due, and has the members avoided that answered none. A check beside a suspicion ends
+    /// when its member is no longer one of the `suspects`, and a link check when this member is cut off from all.
     pub(super) fn step(&mut self, now: Time, suspects: &ProbeRotation, prober: &mut Prober) {
-        self.0.retain(|&id, check| {
-            if !suspects.contains(id) {
+        self.open.retain(|&id, check| {
+            let is_needed = if check.is_link_check { !prober.connectivity.is_cut_off() } else { suspects.contains(id) };
+            if !is_needed {
                 return false;
             }
             if check.is_complete {
@@ -92,21 +128,40 @@ impl CutChecks {
             if now < check.next_at {
                 return true;
             }
-            if check.is_complete {
-                if prober.settings.uses(DetectorMechanism::CutCheck) {
-                    prober.act(DetectorAction::Suspect(id));
-                }
-                return false;
+            if !check.is_complete {
+                check.probe(now, prober);
+                return true;
             }
-            check.probe(now, prober);
-            true
+            if check.is_link_check {
+                self.behind_cuts.insert(id);
+                let probes = u8::try_from(check.unanswered).unwrap_or(u8::MAX);
+                prober.add_to_history(id, Observation::Unanswered { probes, timeout: check.timeout });
+            }
+            if prober.settings.uses(DetectorMechanism::CutCheck) {
+                prober.act(DetectorAction::Suspect(id));
+            }
+            false
         });
     }
 }
 
 impl CutCheck {
+    fn new(now: Time, peer: Peer, prober: &Prober) -> Self {
+        Self {
+            peer,
+            is_link_check: false,
+            unanswered: 0,
+            timeout: prober.timeout_after_loss(peer.id),
+            is_complete: false,
+            next_at: now,
+            silent_since: now,
+            allowed_pause: Duration::ZERO,
+        }
+    }
+
     fn probe(&mut self, now: Time, prober: &mut Prober) {
-        prober.send_ping(now, self.peer, ProbePurpose::Suspicion);
+        let purpose = if self.is_link_check { ProbePurpose::LinkCheck } else { ProbePurpose::Suspicion };
+        prober.send_ping(now, self.peer, purpose);
         self.unanswered += 1;
         let needed = prober.answer_ratio.lost_in_a_row(CUT_BY_CHANCE, CUT_PROBES_MIN, CUT_PROBES_MAX);
         self.is_complete = self.unanswered >= usize::from(needed);

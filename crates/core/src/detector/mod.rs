@@ -21,7 +21,8 @@
 //!   While the suspicion is open, the member probes further successors, even on lossy links. A silence that ends looks
 //!   like packet loss at first, so all helpers are asked once more before a member is reported as lossy.
 //! - A **cut check** (`cut_check`) runs beside a suspicion, and goes on if the helpers reach the suspect. This member
-//!   avoids the suspect on its own only when that check has found the link cut.
+//!   avoids the suspect on its own only when that check has found the link cut. The same check runs without a
+//!   suspicion if foca reaches a member only through others, and for all links once one is found cut (`link_search`).
 //! - A **roll call** (`roll_call`) probes all members when the next successors are all silent. On the small side of a
 //!   cut, it has the lost members avoided at once.
 //! - **Recovery probing** (`recovery`) probes an unreachable member that answers again, until it answers as well as
@@ -42,6 +43,7 @@ mod helper_search;
 mod host_probes;
 mod indirect_probe;
 mod link;
+mod link_search;
 mod mechanism;
 mod probe_burst;
 mod probe_rotation;
@@ -83,6 +85,7 @@ pub use indirect_probe::INDIRECT_PROBES_MAX;
 use indirect_probe::{IndirectProbeRequest, IndirectProbes};
 pub use link::Rtt;
 use link::{Links, TIMEOUT_MAX};
+use link_search::{LINK_CHECKS_AT_ONCE, LinkSearch};
 pub use mechanism::DetectorMechanism;
 use probe_burst::{ProbeBurst, ProbePurpose};
 use probe_rotation::UNREACHABLE_PROBED_MAX;
@@ -130,6 +133,7 @@ pub(crate) struct Detector {
     host_probes: HostProbes,
     suspicions: Suspicions,
     cut_checks: CutChecks,
+    link_search: LinkSearch,
     roll_calls: RollCalls,
     recoveries: Recoveries,
     indirect_probes: IndirectProbes,
@@ -153,6 +157,7 @@ impl Detector {
             quick_checks: QuickChecks::new(now),
             suspicions: Suspicions::new(now),
             cut_checks: CutChecks::default(),
+            link_search: LinkSearch::new(now),
             roll_calls: RollCalls::new(now),
             recoveries: Recoveries::default(),
             indirect_probes: IndirectProbes::default(),
@@ -257,11 +262,13 @@ impl Detector {
         }
         if now >= self.rounds.next_at {
             self.probe_round(now, roster, rng);
+            self.watch_cut_links(now, roster);
         }
         self.step_attempts(now, roster, rng);
         self.step_quick_check(now, roster, rng);
         self.host_probes.step(now, &mut self.prober);
         self.suspicions.step(now, roster, rng, &mut self.prober);
+        self.step_link_search(now, roster);
         self.cut_checks.step(now, &self.suspicions.suspects, &mut self.prober);
         self.step_roll_call(now, roster, rng);
         self.indirect_probes.step(now, &mut self.prober);
@@ -371,6 +378,45 @@ impl Detector {
         }
     }
 
+    /// Handles a probe of foca between this member and another that got through only by way of a third one.
+    pub(crate) fn doubt_link(&mut self, now: Time, id: NodeId, roster: &Roster) {
+        if self.may_check_link() && self.doubt_limit.take(now, id) {
+            self.check_link(now, id, roster);
+        }
+    }
+
+    /// A member that is overloaded or cut off from all would find every link cut.
+    fn may_check_link(&self) -> bool {
+        let has_room = self.cut_checks.probing_len() < LINK_CHECKS_AT_ONCE;
+        has_room && !self.health().is_poor() && !self.connectivity().is_cut_off()
+    }
+
+    fn check_link(&mut self, now: Time, id: NodeId, roster: &Roster) {
+        let Some(entry) = roster.get(id).filter(|entry| entry.state == MemberState::Reachable) else { return };
+        let pause = self.prober.settings.process_pause.max(self.allowed_pause(now, entry, roster));
+        self.cut_checks.begin_link_check(now, *entry.peer, pause, &self.prober);
+    }
+
+    /// While a link is known to be cut, looks for the end of the cut, and for further cut links.
+    fn watch_cut_links(&mut self, now: Time, roster: &Roster) {
+        let has_found_cut = self.cut_checks.probe_behind_cuts(now, roster, &mut self.prober);
+        let is_behind_cut = |id| {
+            self.suspicions.backoffs.is_reached_by_others(id)
+                && roster.get(id).is_some_and(|entry| entry.state == MemberState::Suspect)
+        };
+        if has_found_cut || self.suspicions.suspects.iter().any(is_behind_cut) {
+            self.link_search.begin(now, roster);
+        }
+    }
+
+    fn step_link_search(&mut self, now: Time, roster: &Roster) {
+        while self.may_check_link()
+            && let Some(id) = self.link_search.take_next()
+        {
+            self.check_link(now, id, roster);
+        }
+    }
+
     /// Handles the answer of the host at `addr` that no process has the port. That is proof for this member, so it
     /// waits for no more probes and asks others at once. `members` are those at the address.
     pub(crate) fn on_port_closed(
@@ -467,7 +513,7 @@ impl Detector {
             self.attempts.get(id).is_some() || self.suspicions.is_open(id) || self.recoveries.contains(id);
         if let Some(entry) = roster.get(id).filter(|entry| !is_under_way && entry.state.is_present()) {
             let is_successor = roster.successor() == Some(id);
-            let has_had_its_pause = entry.state != MemberState::Reachable || self.suspicions.suspects.contains(id);
+            let has_had_its_pause = entry.state == MemberState::Unreachable || self.suspicions.suspects.contains(id);
             let pause = if has_had_its_pause { Duration::ZERO } else { self.allowed_pause(now, entry, roster) };
             self.attempts.begin(now, entry, pause, is_successor, &self.prober);
             // If the successor was never reported, the waves were probably this member's own. They make a quick check
@@ -667,9 +713,9 @@ impl Detector {
         }
     }
 
-    /// Whether helpers reached a member when it was last suspected, and it has not answered this one since.
-    pub(crate) fn is_reached_by_others(&self, id: NodeId) -> bool {
-        self.suspicions.backoffs.is_reached_by_others(id)
+    /// Whether a member was suspected, and has answered neither a helper nor this member since.
+    pub(crate) fn is_reached_by_none(&self, id: NodeId) -> bool {
+        self.suspicions.suspects.contains(id) && !self.suspicions.backoffs.is_reached_by_others(id)
     }
 
     /// Whether this member has an open suspicion of the given one.
@@ -765,7 +811,7 @@ impl Detector {
                 self.suspicions.note_answer(now, from, number, rtt);
             }
             ProbePurpose::Attempt(_) => self.on_attempt_answer(now, from, number, roster),
-            ProbePurpose::Suspicion => {}
+            ProbePurpose::Suspicion | ProbePurpose::LinkCheck => {}
             ProbePurpose::HelpSuspect(requester, suspicion) => {
                 self.indirect_probes.note_suspect_answer(now, (requester, suspicion), number);
             }
@@ -779,16 +825,27 @@ impl Detector {
             }
             ProbePurpose::Recovery => self.recoveries.note_answer(from, number),
         }
-        self.cut_checks.remove(from);
-        if self.suspicions.clear_suspect(now, from) {
-            self.prober.add_to_history(from, Observation::Answered { rtt });
-            self.prober.act(DetectorAction::Clear(from));
-            // The cut may be over. Rounds would probe only a few of the others at a time.
-            if self.suspicions.leave_small_side() {
-                self.rounds.probe_all_suspects(now);
-            } else if self.prober.settings.uses(DetectorMechanism::RoundsForLost) {
-                self.probe_next_suspects(now, roster);
-            }
+        self.clear(now, from, rtt, roster);
+    }
+
+    /// Ends the doubts about a member that has answered. If it was behind a cut, that may be over for others too, and
+    /// rounds would probe only a few of them at a time.
+    fn clear(&mut self, now: Time, id: NodeId, rtt: Duration, roster: &Roster) {
+        let was_behind_cut = self.cut_checks.note_answer(id);
+        let was_suspect = self.suspicions.clear_suspect(now, id);
+        if !was_behind_cut && !was_suspect {
+            return;
+        }
+        self.prober.add_to_history(id, Observation::Answered { rtt });
+        self.prober.act(DetectorAction::Clear(id));
+        self.cut_checks.probe_behind_cuts(now, roster, &mut self.prober);
+        if !was_suspect {
+            return;
+        }
+        if self.suspicions.leave_small_side() {
+            self.rounds.probe_all_suspects(now);
+        } else if self.prober.settings.uses(DetectorMechanism::RoundsForLost) {
+            self.probe_next_suspects(now, roster);
         }
     }
 

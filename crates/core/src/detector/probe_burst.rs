@@ -18,6 +18,7 @@ pub(super) enum ProbePurpose {
     HelpRequester(NodeId, u32),
     Recovery,
     ReachCheck,
+    LinkCheck,
 }
 
 /// One probe of a burst.

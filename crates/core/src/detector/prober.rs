@@ -113,11 +113,14 @@ impl Prober {
             self.awaited.pop_first();
         }
         self.awaited.insert(number, AwaitedProbe { sent_at: now, to: to.id, purpose });
-        let heartbeats = if let ProbePurpose::Attempt(heartbeats) = purpose {
-            heartbeats
-        } else {
-            self.count_failure_datagram(now);
-            None
+        let heartbeats = match purpose {
+            ProbePurpose::Attempt(heartbeats) => heartbeats,
+            // These have their own limit, so that a cut link delays no suspicion.
+            ProbePurpose::LinkCheck => None,
+            _ => {
+                self.count_failure_datagram(now);
+                None
+            }
         };
         self.act(DetectorAction::SendProbe { to, probe: Probe::Ping { number, suspicion: None, heartbeats } });
         SentProbe { number, sent_at: now, was_answered: false }

@@ -108,7 +108,7 @@ impl Node {
                 self.apply_update(now, &down.as_update(id, peer.generation), out);
             }
             // With identities, a helper probes only members that it knows, so no confirmation may ever come.
-            MemberState::Suspect if self.is_strict() && !self.detector.is_reached_by_others(id) => {
+            MemberState::Suspect if self.is_strict() && self.detector.is_reached_by_none(id) => {
                 self.publish_failure(now, &peer, Finding::Silent, 0, out);
             }
             _ => self.detector.probe_now(now, id, &self.roster),

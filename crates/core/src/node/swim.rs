@@ -24,9 +24,14 @@ impl Node {
     pub(super) fn on_swim_message(&mut self, now: Time, from: &Peer, message: SwimMessage, out: &mut Outbox) {
         self.counters.swim_messages_received += 1;
         let own = self.own_condition();
-        match self.swim.receive(now, from, message, &self.roster, own) {
-            Some(actions) => self.run_swim_actions(now, actions, out),
-            None => self.counters.swim_messages_dropped += 1,
+        let relayed_from = message.relayed_from();
+        let Some(actions) = self.swim.receive(now, from, message, &self.roster, own) else {
+            self.counters.swim_messages_dropped += 1;
+            return;
+        };
+        self.run_swim_actions(now, actions, out);
+        if let Some(id) = relayed_from {
+            self.detector.doubt_link(now, id, &self.roster);
         }
     }
 

@@ -67,6 +67,11 @@ pub fn judged_at<'a>(service: &'a Arc<Service>, owner: NodeId, id: &Key) -> Opti
     service.parts().iter().find_map(|part| Some(judge(part, part.own_packed().get(&place)?)))
 }
 
+/// Whether an instance is kept. A change of one instance may then decide about the calls of others.
+pub fn has_kept(service: &Arc<Service>) -> bool {
+    service.kept().is_some() || judged_unhealthy(service).any(|(one, _)| one.is_kept())
+}
+
 /// How many instances of a service get calls.
 pub fn called_len(service: &Arc<Service>) -> usize {
     service.healthy_len() + judged_unhealthy(service).filter(|(_, verdict)| verdict.gets_calls()).count()

@@ -20,7 +20,7 @@ pub(super) trait ListEntry: Clone {
 
     fn is_healthy(&self) -> bool;
 
-    /// Sets whether the instance is kept for use. Only a last known good instance can be kept.
+    /// Sets whether the last known good instances of its service are kept for use.
     fn set_kept(&mut self, is_kept: bool);
 }
 

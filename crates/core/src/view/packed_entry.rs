@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::lists::ListEntry;
-use super::snapshot::{ServiceInstance, is_healthy, is_last_known_good};
+use super::snapshot::{ServiceInstance, is_always_kept, is_healthy, is_last_known_good};
 use crate::membership::{Member, NodeId};
 use crate::records::{Instance, Key, PackedInstance};
 
@@ -64,6 +64,7 @@ impl ListEntry for PackedEntry {
     }
 
     fn set_kept(&mut self, is_kept: bool) {
-        self.is_kept = is_kept && self.is_last_known_good();
+        let is_serving = self.is_present && self.instance.is_serving();
+        self.is_kept = (is_kept && self.is_last_known_good()) || is_always_kept(is_serving, &self.member);
     }
 }

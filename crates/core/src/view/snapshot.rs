@@ -47,7 +47,7 @@ impl ServiceInstance {
     }
 
     /// Whether the owner does not answer, and the instance is kept for use if no healthy one is left; see
-    /// [`Service::kept`].
+    /// [`Service::kept`]. A serving instance of a [suspect](MemberState::Suspect) member is always kept.
     pub fn is_kept(&self) -> bool {
         self.is_kept
     }
@@ -82,7 +82,8 @@ impl ListEntry for ServiceInstance {
     }
 
     fn set_kept(&mut self, is_kept: bool) {
-        self.is_kept = is_kept && self.is_last_known_good();
+        let is_serving = self.is_present && self.instance.status.is_serving();
+        self.is_kept = (is_kept && self.is_last_known_good()) || is_always_kept(is_serving, &self.member);
     }
 }
 
@@ -94,6 +95,11 @@ pub(super) fn is_healthy(is_present: bool, is_serving: bool, member: &Member) ->
 /// The rule of [`ServiceInstance::is_last_known_good`], for packed instances too.
 pub(super) const fn is_last_known_good(may_serve: bool, is_healthy: bool, member: &Member) -> bool {
     may_serve && !is_healthy && !member.has_ended
+}
+
+/// Only this member misses a suspect one, and a firewall may block the gossip between them and let calls pass.
+pub(super) fn is_always_kept(is_serving: bool, member: &Member) -> bool {
+    is_serving && member.state == MemberState::Suspect
 }
 
 fn is_same_member(a: &Arc<Member>, b: &Arc<Member>) -> bool {
@@ -341,8 +347,8 @@ impl Service {
         self.kept
     }
 
-    /// The last known good instances that are kept for use, sorted by instance id. Empty if [`kept`](Self::kept) is
-    /// `None`.
+    /// The last known good instances that are kept for use, sorted by instance id. If [`kept`](Self::kept) is `None`,
+    /// these are only the instances of [suspect](MemberState::Suspect) members.
     pub fn stale(&self) -> impl Iterator<Item = &ServiceInstance> {
         self.unhealthy().iter().filter(|offered| offered.is_kept)
     }

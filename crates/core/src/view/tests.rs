@@ -223,9 +223,25 @@ fn instances_that_crashed_and_were_replaced_get_no_calls_once_the_new_ones_are_w
 }
 
 #[test]
+fn a_serving_instance_of_a_suspect_gets_calls_only_if_no_other_can() {
+    let draining = Arc::new(Instance::clone(&instance("web", "d")).with_status(InstanceStatus::Draining));
+    let members = [1, 2].map(|id| Event::MemberUp(member(id, MemberState::Reachable)));
+    let (mut view, reader) = view(&members);
+    feed(&mut view, &[up(1, &instance("web", "a")), up(1, &draining), up(2, &instance("web", "b"))]);
+    let called = || {
+        let web = reader.last_known("web").unwrap();
+        ids(web.all().iter().filter(|one| web.is_usable(one))).join(" ")
+    };
+    feed(&mut view, &[Event::MemberChanged(member(1, MemberState::Suspect))]);
+    assert_eq!(called(), "b");
+    feed(&mut view, &[down(2, &instance("web", "b"), GoneReason::Withdrawn)]);
+    assert_eq!(called(), "a");
+}
+
+#[test]
 fn a_crash_of_a_single_instance_keeps_nothing_and_being_cut_off_keeps_everything() {
     let (mut view, reader) = view(&[Event::MemberUp(member(1, MemberState::Reachable)), up(1, &instance("web", "a"))]);
-    feed(&mut view, &[Event::MemberChanged(member(1, MemberState::Suspect))]);
+    feed(&mut view, &[Event::MemberChanged(member(1, MemberState::Unreachable))]);
     assert!(reader.last_known("web").is_err());
     feed(&mut view, &[Event::CutOff(true)]);
     assert_eq!(reader.lookup("web").unwrap_err(), LookupError::Isolated);

@@ -56,6 +56,14 @@ pub(crate) struct SwimMessage {
 }
 
 impl SwimMessage {
+    /// The member whose probe or answer the sender passes on. A direct probe between it and the receiver has failed.
+    pub(crate) const fn relayed_from(&self) -> Option<NodeId> {
+        match &self.kind {
+            Message::IndirectPing { origin, .. } | Message::ForwardedAck { origin, .. } => Some(origin.id),
+            _ => None,
+        }
+    }
+
     /// Reads what foca has written with [`SwimCodec`]: a header, and then perhaps a count and that many updates.
     pub(crate) fn from_foca(mut bytes: &[u8]) -> Result<Self, WireError> {
         let header: Header<SwimId> = take(&mut bytes, "header of foca")?;
