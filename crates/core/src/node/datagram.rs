@@ -42,10 +42,10 @@ impl Node {
         if header.kind == DatagramKind::Refusal {
             return self.on_refusal(now, from, &header, body, out);
         }
-        if header.cluster != self.own_peer.cluster() {
+        if header.cluster != self.own.peer.cluster() {
             self.counters.other_cluster += 1;
             self.send_refusal(now, from, RefusalReason::Cluster, out);
-            let warning = Warning::OtherCluster { from, theirs: header.cluster, ours: self.own_peer.cluster() };
+            let warning = Warning::OtherCluster { from, theirs: header.cluster, ours: self.own.peer.cluster() };
             self.warn(now, from, warning, out);
             return Err(InputError::NotAccepted("another cluster"));
         }
@@ -99,7 +99,7 @@ impl Node {
             return Err(InputError::NotAccepted("a member that left"));
         }
         known.note_heard(now);
-        self.address_signs.note_gossip(now, known, from);
+        self.members.address_signs.note_gossip(now, known, from);
         let sender = *known.peer;
         self.detector.note_message(now);
         self.note_gossip_for_notices(now);
@@ -250,9 +250,9 @@ impl Node {
         let ours = self.fingerprints(false);
         let (told, own) = ((theirs.records, theirs.members), (ours.records, ours.members));
         self.note_fingerprints(sender.id, theirs);
-        self.gossip.note_fingerprints(theirs);
+        self.records.gossip.note_fingerprints(theirs);
         if theirs.records == ours.records {
-            self.notices.confirm_bulk(sender.id);
+            self.own.notices.confirm_bulk(sender.id);
         }
         if told == own {
             self.counters.fingerprints_equal += 1;
@@ -262,7 +262,7 @@ impl Node {
         if theirs.wants_answer {
             self.send(&sender, out, |_| Ok(()));
         }
-        if let Some(step) = self.sync.observe(now, sender.id, told, own) {
+        if let Some(step) = self.records.sync.observe(now, sender.id, told, own) {
             self.run_anti_entropy_step(now, step, out);
         }
     }
@@ -359,7 +359,7 @@ impl Node {
             self.on_own_id(now, &Peer { addr: from, ..peer }, out);
             return Err(InputError::NotAccepted("another process with our id"));
         }
-        self.address_signs.note_hello_answer(now);
+        self.members.address_signs.note_hello_answer(now);
         self.send_later_start(now, from, &peer, out);
         let others = Sections::new(body).find_map(|section| match section {
             Ok(Section::Members(members)) if !self.is_strict() => Some(members),
@@ -397,7 +397,7 @@ impl Node {
         let warning = match refusal.reason {
             RefusalReason::Version => Warning::WireVersion { from, theirs: refusal.wire, ours: self.wire_range() },
             RefusalReason::Cluster => {
-                Warning::OtherCluster { from, theirs: header.cluster, ours: self.own_peer.cluster() }
+                Warning::OtherCluster { from, theirs: header.cluster, ours: self.own.peer.cluster() }
             }
             RefusalReason::Key => Warning::Key { from, problem: KeyProblem::Refused },
         };
@@ -449,13 +449,13 @@ impl Node {
 
     /// Begins a datagram to an address of which the wire version is unknown.
     fn begin_datagram(&mut self, kind: DatagramKind) -> DatagramBuilder {
-        DatagramBuilder::new(&self.own_peer.next_header(kind))
+        DatagramBuilder::new(&self.own.peer.next_header(kind))
     }
 
     /// Begins a datagram to a member, in the newest wire version that both sides speak.
     pub(super) fn begin_datagram_to(&mut self, to: &Peer) -> DatagramBuilder {
         let version = self.common_wire_version(to);
-        DatagramBuilder::new(&Header { version, ..self.own_peer.next_header(DatagramKind::Gossip) })
+        DatagramBuilder::new(&Header { version, ..self.own.peer.next_header(DatagramKind::Gossip) })
     }
 
     /// The newest wire version that a member reads and this one writes.

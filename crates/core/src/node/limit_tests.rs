@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::records::ORPHANS_KEPT;
+use super::records::storing::ORPHANS_KEPT;
 use super::*;
 use crate::effect::StreamFailure;
 use crate::membership::Generation;
@@ -77,7 +77,7 @@ impl NodeUnderTest {
         fill: impl FnOnce(&mut DatagramBuilder),
     ) {
         self.sent += 1;
-        let mut outgoing = DatagramBuilder::new(&Header::new(kind, self.node.own_peer.cluster(), sender, self.sent));
+        let mut outgoing = DatagramBuilder::new(&Header::new(kind, self.node.own.peer.cluster(), sender, self.sent));
         fill(&mut outgoing);
         let bytes = outgoing.finish();
         self.handle_input(Input::Datagram { from, bytes: &bytes });
@@ -249,7 +249,7 @@ fn a_joining_member_asks_one_member_after_another_for_all_records() {
 fn another_cluster_is_refused_up_to_a_limit() {
     let mut pressed = NodeUnderTest::new();
     for _ in 0..REFUSALS_PER_SECOND + 7 {
-        let header = Header::new(DatagramKind::Gossip, pressed.node.own_peer.cluster() + 1, &NEIGHBOUR, 1);
+        let header = Header::new(DatagramKind::Gossip, pressed.node.own.peer.cluster() + 1, &NEIGHBOUR, 1);
         let other = DatagramBuilder::new(&header).finish();
         pressed.handle_input(Input::Datagram { from: addr(9), bytes: &other });
     }
@@ -393,7 +393,7 @@ proptest::proptest! {
             pressed.handle_input(Input::Datagram { from: NEIGHBOUR.addr, bytes: &bytes });
             pressed.handle_input(Input::Datagram { from: addr(9), bytes: body });
         }
-        let header = Header::new(DatagramKind::Gossip, pressed.node.own_peer.cluster(), &NEIGHBOUR, 1);
+        let header = Header::new(DatagramKind::Gossip, pressed.node.own.peer.cluster(), &NEIGHBOUR, 1);
         let mut outgoing = DatagramBuilder::new(&header);
         outgoing.rumors(7, [&web(NEIGHBOUR.id, 1, 2)[..], &member(stranger(1), false)]).expect("they fit");
         let bytes = damage(outgoing.finish(), &changes, keep);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use super::own_records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND};
+use super::own::records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND};
 use crate::effect::Warning;
 use crate::membership::NodeId;
 use crate::membership::roster::Roster;

@@ -1,83 +1,33 @@
 //! The core of one member: a state machine that takes what happens as inputs, and returns what is to be done.
 //!
-//! [`Node`] connects the parts. Most parts keep some of the state of the node in a type of their own:
+//! [`Node`] connects six groups of files. Each group has its state in one type, and the other groups see only those
+//! fields and methods that it shares with them.
 //!
-//! - `config`, `clock`, `limits`: the settings, the time, and limits on what others can make this member do
-//! - `identity`: keeping the id of this member unique; `own_status`: refuting reports that it is unreachable
-//! - `own_records`: publishing the records of this member; `drain`: telling every member that this one takes no more
-//!   work
-//! - `joining`: becoming a member; `members`: members that join, fail and leave; `forget`: members that are forgotten
-//! - `successors`: members that take the name of a lost one; `restart`: members that have left to restart
-//! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
-//! - `guard`: signing and checking, for a member with an identity
-//! - `pauses`: how long members may stand still; `address_signs`: signs that an advertised address is not reached
-//! - `stall_record`: the stall figure for members of earlier releases
-//! - `swim`: the messages and the doubts of foca
-//! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
-//!   arrive; `backlog`: fetching many changes of one owner
-//! - `exchange`: anti-entropy over streams; `open_requests`: the requests to other members; `responder`: the answers to
-//!   theirs; `member_lists`: the lists of members in them
-//! - `reports`: what the program is told about members and instances; `imports`: and about those of sources
-//! - `pages`: what the ledger is told about statements
-//! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
-//! - `measurement`: round trips and loss, measured on request
+//! - `own`: this member's id, its join, its records, its status and its drain
+//! - `members`: other members that join, fail and leave; status updates, SWIM and partitions
+//! - `records`: storing the records that arrive, gossip, and anti-entropy
+//! - `reports`: what the program is told about members, instances and imports
 //! - `messaging`: values, messages and queries
+//! - `guard`: signing and checking, for a member with an identity
+//!
+//! `datagram` hands each section of a datagram to its group.
 
-mod address_signs;
-mod backlog;
-mod canary;
 mod clock;
 mod config;
 mod datagram;
-mod drain;
-#[cfg(test)]
-mod drain_tests;
-pub mod exchange;
-mod forget;
-mod gossip;
 mod guard;
-mod imports;
-#[cfg(test)]
-mod imports_tests;
-mod joining;
 #[cfg(test)]
 mod limit_tests;
 mod limits;
-mod measurement;
-mod member_lists;
 mod members;
 mod messaging;
-mod open_requests;
 mod output;
-mod overdue;
-mod own_peer;
-mod own_records;
-mod own_status;
-mod pages;
-mod partition;
-mod pauses;
+mod own;
 mod preload;
 mod queue_lengths;
 mod records;
-mod report_batches;
-#[cfg(test)]
-mod report_tests;
 mod reports;
-mod responder;
-mod restart;
-mod stall_record;
-#[cfg(test)]
-mod status_update_tests;
-mod status_updates;
-mod successors;
-mod survey;
-mod swim;
-#[cfg(test)]
-mod swim_tests;
-#[cfg(test)]
-mod tag_tests;
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -87,67 +37,49 @@ use rand::rngs::Xoshiro256PlusPlus;
 use crate::counters::Counters;
 use crate::detector::{Detector, DetectorMechanism};
 use crate::effect::{Event, Fatal, Input, InputError, Outbox, Warning};
-use crate::membership::history::History;
 use crate::membership::join::Contacts;
-use crate::membership::roster::{self, MEMBER_TOMBSTONE_KEPT, Roster, RosterEntry};
-use crate::membership::status_update::Finding;
+use crate::membership::roster::{self, MEMBER_TOMBSTONE_KEPT, Roster};
 use crate::membership::{MemberState, NodeId, Peer};
-use crate::records::anti_entropy::AntiEntropy;
-use crate::records::batch::Batch;
 use crate::records::interner::Interner;
 use crate::records::table::{RecordTable, TOMBSTONE_KEPT};
 use crate::records::{Key, Owner, Version};
-use crate::swim::Swim;
 use crate::time::Time;
 use crate::wire::WIRE_OLDEST;
 
 pub use self::output::{IdentityOutput, NodeOutput};
-use address_signs::AddressSigns;
-use backlog::Backlogs;
-pub use canary::CANARIES_MAX;
-use canary::Canaries;
 use clock::NodeClock;
 pub use config::{Config, Tuning};
-use drain::Notices;
-pub use drain::{NOTICE_REPEAT_MAX, NOTICES_AT_ONCE, OutgoingReceipt};
-use forget::Forgetting;
-pub use forget::{DOWN_KEPT, FORGETS_MAX};
-use gossip::Gossip;
-pub use gossip::LEAVE_MESSAGES_MAX;
 use guard::Guard;
 pub use guard::{
     IdentityConfig, IdentityFigures, PARTIAL_SET_BYTES_MAX, RECORDS_PER_IDENTITY_MAX, RefusedRules, RenewalError,
 };
 #[cfg(feature = "hostile")]
 pub use guard::{Liar, Lie};
-pub use imports::ABANDONED_IMPORTS_KEPT;
-use imports::Imports;
-use joining::{Joining, KnownMembers};
 use limits::InputLimits;
 pub use limits::{CHANGES_AT_ONCE, CHANGES_PER_SECOND, HELLOS_PER_SECOND, REFUSALS_PER_SECOND};
-use measurement::Measurement;
-pub use measurement::{MEASURE_FOR_MAX, MEASURE_PROBES_PER_SECOND, MEASURED_MEMBERS_MAX, ProbeSeries};
+use members::MembersState;
+pub use members::forget::{DOWN_KEPT, FORGETS_MAX};
+pub use members::measurement::{MEASURE_FOR_MAX, MEASURE_PROBES_PER_SECOND, MEASURED_MEMBERS_MAX, ProbeSeries};
+pub use members::partition::{PAIR_HOLD, PARTITION_HOLD};
+pub use members::pauses::PauseAllowance;
+pub use members::status_updates::Reachability;
 use messaging::Messaging;
-use open_requests::OpenRequests;
-use own_peer::OwnPeer;
-pub use own_peer::{EPOCHS_AHEAD_MAX, EPOCHS_TAKEN_MAX, NEW_IDS_AT_ONCE, NEW_IDS_PER_SECOND};
-use own_records::OwnRecords;
-pub use own_records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND, RESERVED_FOR_OWN_INSTANCES};
-use own_status::OwnStatus;
-use partition::SuspectedPartition;
-pub use partition::{PAIR_HOLD, PARTITION_HOLD};
-pub use pauses::PauseAllowance;
+use own::OwnState;
+pub use own::drain::{NOTICE_REPEAT_MAX, NOTICES_AT_ONCE, OutgoingReceipt};
+use own::joining::KnownMembers;
+pub use own::peer::{EPOCHS_AHEAD_MAX, EPOCHS_TAKEN_MAX, NEW_IDS_AT_ONCE, NEW_IDS_PER_SECOND};
+pub use own::records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND, RESERVED_FOR_OWN_INSTANCES};
 pub use preload::PreloadedMember;
 pub use queue_lengths::QueueLengths;
-use records::OrphanRecords;
-pub use records::{ORPHAN_BYTES_MAX, ORPHANS_MAX};
+use records::RecordsState;
+pub use records::canary::CANARIES_MAX;
+pub use records::exchange;
+pub use records::gossip::LEAVE_MESSAGES_MAX;
+pub use records::storing::{ORPHAN_BYTES_MAX, ORPHANS_MAX};
+pub use records::survey::{ASK_AGAIN_AFTER, Agreement, SURVEYED_AT_ONCE};
 use reports::Reports;
-use restart::AwaitedRestarts;
-pub use restart::RESTART_WAIT_MAX;
-use stall_record::StallRecord;
-pub use status_updates::Reachability;
-use survey::FingerprintSurvey;
-pub use survey::{ASK_AGAIN_AFTER, Agreement, SURVEYED_AT_ONCE};
+pub use reports::imports::ABANDONED_IMPORTS_KEPT;
+pub use reports::restart::RESTART_WAIT_MAX;
 
 /// How many of the addresses in [`Config::remembered`] get a Hello as soon as the node starts. The others get theirs
 /// one after another.
@@ -190,54 +122,25 @@ pub struct Node {
     has_left: bool,
     counters: Counters,
     limits: InputLimits,
-    guard: Option<Box<Guard>>,
-
-    // The state of this member itself.
-    own_peer: OwnPeer,
-    joining: Joining,
-    own_status: OwnStatus,
-    own_records: OwnRecords,
-    stall_record: StallRecord,
-    notices: Notices,
-
-    // What this member knows about the other members.
     contacts: Contacts,
     roster: Roster,
     detector: Detector,
-    hosts_to_probe: Vec<Peer>,
-    address_signs: AddressSigns,
-    swim: Swim,
-    partition: SuspectedPartition,
-    forgetting: Forgetting,
-    /// The revision of the roster at the last search for successors.
-    successors_revision: u64,
-    history: History,
-    measurement: Option<Measurement>,
-
-    // Records, and how they spread.
     table: RecordTable,
-    orphans: OrphanRecords,
-    gossip: Gossip,
-    batch: Batch,
-    backlogs: Backlogs,
-    sync: AntiEntropy,
-    requests: OpenRequests,
-    survey: Option<FingerprintSurvey>,
-    canaries: Canaries,
-    messaging: Messaging,
 
+    // The state of each group of files.
+    own: OwnState,
+    members: MembersState,
+    records: RecordsState,
     reports: Reports,
-    restarts: AwaitedRestarts,
-    imports: Imports,
-    /// The pages of other agents that the ledger has yet to read, by number and owner.
-    changed_pages: BTreeSet<(u16, NodeId)>,
+    messaging: Messaging,
+    guard: Option<Box<Guard>>,
 }
 
 impl Node {
     /// Creates a node. Its first input should be [`Input::Wake`].
     pub fn new(config: Config, now: Time) -> Self {
-        let own_peer = OwnPeer::new(&config, now);
-        let me = own_peer.me();
+        let own = OwnState::new(&config, now);
+        let me = own.peer.me();
         let mut rng = Xoshiro256PlusPlus::seed_from_u64(config.seed);
         let mut contacts = Contacts::new(config.addr, now);
         contacts.set_seeds(config.seeds.clone(), now);
@@ -246,47 +149,24 @@ impl Node {
         }
         // Do not swap the next two lines. Both draw from `rng`, so another order would change what follows from a seed.
         let detector = Detector::new(config.tuning.detector.clone(), now, &mut rng);
-        let sync = AntiEntropy::new(now, &mut rng);
-        let swim = Swim::new(&me, config.seed, now);
+        let records = RecordsState::new(now, &mut rng);
         Self {
-            config,
             clock: NodeClock::new(now),
             rng,
             has_left: false,
             counters: Counters::default(),
             limits: InputLimits::new(now),
-            guard: None,
-            own_peer,
-            joining: Joining::new(now),
-            own_status: OwnStatus::new(&me, now),
-            own_records: OwnRecords::new(now),
-            stall_record: StallRecord::default(),
-            notices: Notices::default(),
             contacts,
             roster: Roster::new(me.id),
             detector,
-            hosts_to_probe: Vec::new(),
-            address_signs: AddressSigns::default(),
-            swim,
-            partition: SuspectedPartition::default(),
-            forgetting: Forgetting::default(),
-            successors_revision: 0,
-            history: History::default(),
-            measurement: None,
             table: RecordTable::new(),
-            orphans: OrphanRecords::default(),
-            gossip: Gossip::new(now),
-            batch: Batch::new(now),
-            backlogs: Backlogs::new(now),
-            sync,
-            requests: OpenRequests::default(),
-            survey: None,
-            canaries: Canaries::default(),
-            messaging: Messaging::new(now),
+            own,
+            members: MembersState::new(&me, config.seed, now),
+            records,
             reports: Reports::new(),
-            restarts: AwaitedRestarts::default(),
-            imports: Imports::default(),
-            changed_pages: BTreeSet::new(),
+            messaging: Messaging::new(now),
+            guard: None,
+            config,
         }
     }
 
@@ -306,7 +186,7 @@ impl Node {
         if let Input::SetTags(tags) = &input
             && !self.clock.has_begun()
         {
-            self.own_records.begin_with_tags(tags.clone());
+            self.begin_with_tags(tags.clone());
         }
         self.as_one_input(now, output, |node, now, out| match input {
             Input::Wake => {
@@ -372,8 +252,8 @@ impl Node {
     ) -> Result<(), InputError> {
         let NodeOutput { outbox: out, reports, .. } = output;
         let first_report = reports.len();
-        self.hosts_to_probe.clear();
-        self.notices.forget_receipts();
+        self.members.begin_input();
+        self.own.notices.forget_receipts();
         self.measure_stall(now);
         let now = self.clock.advance(now);
         let first_event = out.events.len();
@@ -421,22 +301,19 @@ impl Node {
             return Some(self.clock.now());
         }
         if self.has_left {
-            return self.gossip.next_leave_repeat().into_iter().chain(self.gossip.next_flush()).min();
+            return self.records.gossip.next_leave_repeat().into_iter().chain(self.records.gossip.next_flush()).min();
         }
         [
             (self.roster.present_len() > 0).then(|| self.detector.next_wake()),
             self.reports.next_states(),
             self.contacts.next_wake(&KnownMembers { roster: &self.roster, is_cut_off: self.is_cut_off() }),
-            Some(self.sync.next_wake()),
+            Some(self.records.next_wake()),
             Some(self.clock.next_housekeeping()),
-            self.gossip.next_flush(),
-            self.batch.next_wake(),
-            self.backlogs.next_wake(),
-            self.notices.next_wake(),
+            self.own.notices.next_wake(),
             self.messaging.next_wake(),
             self.next_pull(),
             self.next_report_check(),
-            self.measurement.as_ref().and_then(Measurement::next_wake),
+            self.members.next_wake(),
         ]
         .into_iter()
         .flatten()
@@ -445,7 +322,7 @@ impl Node {
 
     /// The id, address and present generation of this member.
     pub const fn peer(&self) -> Peer {
-        self.own_peer.me()
+        self.own.peer.me()
     }
 
     /// The zone of this member; may be empty.
@@ -481,7 +358,7 @@ impl Node {
 
     /// Whether the node has joined and fetched all records once, or is the first of its cluster.
     pub fn is_ready(&self) -> bool {
-        self.joining.is_ready()
+        self.own.joining.is_ready()
     }
 
     /// Whether the node has sent its leave message, or has stopped after a fatal error.
@@ -542,16 +419,6 @@ impl Node {
         self.table.counted().filter_map(digest).collect()
     }
 
-    /// The addresses of members that are worth remembering over a restart: all known ones, unless they have left for
-    /// good or an operator has removed them.
-    pub fn known_addrs(&self) -> Vec<(NodeId, SocketAddr)> {
-        let may_return = |entry: &RosterEntry| match entry.state {
-            MemberState::Left => self.restarts.awaits(entry.peer.id),
-            _ => entry.status.finding != Finding::Forgotten,
-        };
-        self.roster.iter().filter(|(_, entry)| may_return(entry)).map(|(id, entry)| (id, entry.peer.addr)).collect()
-    }
-
     /// The addresses that this member still tries, although no member has answered there. An address is given up when
     /// its member has left.
     pub fn sought_addrs(&self) -> impl Iterator<Item = SocketAddr> {
@@ -598,11 +465,9 @@ impl Node {
             suspicions: cases,
             indirect_probes: helps,
             contacts: self.contacts.asked_len(),
-            orphan_records: self.orphans.len(),
             tombstones: self.roster.tombstones_len(),
             members: self.roster.len(),
-            conversations: self.requests.len(),
-            ..self.gossip.queue_lengths()
+            ..self.records.queue_lengths()
         }
     }
 
@@ -631,8 +496,7 @@ impl Node {
     /// Sends the probes, requests and repeats that are due, and ends what has timed out.
     fn handle_timers(&mut self, now: Time, out: &mut Outbox) {
         if self.has_left {
-            self.gossip.repeat_leave_message(now, self.owner(), self.own_records.version(), self.roster.position());
-            return;
+            return self.repeat_leave_message(now);
         }
         if self.roster.present_len() > 0 {
             self.detector.wake(now, &self.roster, &mut self.rng);
@@ -647,7 +511,7 @@ impl Node {
         self.become_ready(out);
         self.become_first(now, out);
         self.pull_if_needed(now, out);
-        if let Some(step) = self.sync.due(now, &mut self.rng) {
+        if let Some(step) = self.records.sync.due(now, &mut self.rng) {
             self.run_anti_entropy_step(now, step, out);
         }
         self.repeat_notices(now, out);
@@ -674,10 +538,7 @@ impl Node {
         }
         // Status updates that the rate limit holds back are sent after a later input. There is an input at least every
         // second, because the housekeeping needs a wake-up.
-        let has_due = self.has_due_gossip(now) || self.canaries.has_due();
-        if self.gossip.is_flush_due(now, has_due, self.detector.health().score()) {
-            self.flush(now, out);
-        }
+        self.flush_if_due(now, out);
         if !self.has_left {
             self.send_messaging(now, out);
         }
@@ -685,7 +546,7 @@ impl Node {
 
     fn run_housekeeping(&mut self, now: Time, out: &mut Outbox) {
         self.end_restarts(now, out);
-        self.gossip.forget_rumors(now);
+        self.records.gossip.forget_rumors(now);
         self.detector.remove_outdated(now, &self.roster);
         self.refute_if_allowed(now, out);
         self.publish_stall_record(now, out);
@@ -698,9 +559,8 @@ impl Node {
         let faster = self.config.tuning.forget_faster;
         self.table.forget_tombstones(now, TOMBSTONE_KEPT / faster);
         self.roster.remove_old_tombstones(now, MEMBER_TOMBSTONE_KEPT / faster);
-        self.gossip.forget_leave_messages(now);
-        self.orphans.remove_old(now);
-        self.address_signs.remove_old(now);
+        self.records.remove_old(now);
+        self.members.address_signs.remove_old(now);
         self.limits.remove_unused(now, &self.roster);
         self.forget_gone_members(now, out);
         self.replace_silent_rival(now, out);
@@ -709,7 +569,7 @@ impl Node {
         self.forget_canaries(now);
         self.keep_messaging_tidy(now);
         self.reports.note_alive(now);
-        self.backlogs.remove_old(now, &self.table);
+        self.records.backlogs.remove_old(now, &self.table);
         self.request_missing_records(now, out);
     }
 

@@ -18,7 +18,7 @@ pub struct QueueLengths {
     pub tombstones: usize,
     /// Members known, whatever their state; at most [`crate::membership::roster::MEMBERS_MAX`].
     pub members: usize,
-    /// Open requests to other members; at most [`super::exchange::CONVERSATIONS_MAX`].
+    /// Open requests to other members; at most [`super::records::exchange::CONVERSATIONS_MAX`].
     pub conversations: usize,
     /// Status updates that are remembered to pass them on; at most [`crate::records::rumors::RUMORS_MAX`].
     pub status_updates: usize,

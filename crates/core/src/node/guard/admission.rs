@@ -9,7 +9,7 @@ use crate::identity::proof::{self, SetHash};
 use crate::identity::{Certified, IdentityCheck, MEMBERS_PER_IDENTITY_MAX};
 use crate::membership::Peer;
 use crate::node::Node;
-use crate::node::records::ORPHANS_KEPT;
+use crate::node::records::storing::ORPHANS_KEPT;
 use crate::records::Key;
 use crate::time::Time;
 use crate::wire::{CredentialRecord, Record, RecordBody};

@@ -9,7 +9,7 @@ use crate::effect::Outbox;
 use crate::identity::RuleBook;
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::node::Node;
-use crate::node::open_requests::OpenRequest;
+use crate::node::records::open_requests::OpenRequest;
 use crate::records::Key;
 use crate::time::Time;
 use crate::wire::{FrameRequest, FrameResponse, INTRODUCED_MAX, Introduction, ListedMember, ListedState};
@@ -26,7 +26,7 @@ const ONLY_SEEDS_FOR: Duration = Duration::from_secs(2);
 impl Node {
     /// Begins an introduction to the process at `with.addr`, and asks it about `others` too.
     pub(super) fn introduce(&mut self, with: Peer, others: &[NodeId], out: &mut Outbox) {
-        let under_way: Vec<_> = self.requests.introductions().collect();
+        let under_way: Vec<_> = self.records.requests.introductions().collect();
         let is_stranger = !self.roster.is_present_at(with.addr) && !self.contacts.seeds().any(|seed| seed == with.addr);
         let most = if is_stranger { WITH_STRANGERS_MAX } else { INTRODUCTIONS_MAX };
         if under_way.len() >= most || under_way.contains(&with.addr) {
@@ -41,7 +41,7 @@ impl Node {
     /// Whether this member has yet to hear its seeds, and takes neither members nor rules from others.
     pub(super) fn waits_for_seeds(&self) -> bool {
         let has_seeds = self.config.must_join || self.contacts.seeds().next().is_some();
-        has_seeds && !self.joining.has_met_cluster() && self.clock.uptime(self.clock.now()) < ONLY_SEEDS_FOR
+        has_seeds && !self.own.joining.has_met_cluster() && self.clock.uptime(self.clock.now()) < ONLY_SEEDS_FOR
     }
 
     pub(in crate::node) fn answer_introduction(

@@ -13,7 +13,7 @@ impl Node {
     /// Checks that the policy lets this member use a topic. A member that may not know the policy yet takes every one.
     pub(in crate::node) fn check_own_topic(&self, topic: &str) -> Result<(), Forbidden> {
         match self.guard.as_ref().filter(|guard| guard.enforces(IdentityCheck::Policy)) {
-            Some(guard) if self.joining.has_met_cluster() => {
+            Some(guard) if self.own.joining.has_met_cluster() => {
                 guard.rules.access().check_topic(&guard.certified.identity, topic)
             }
             _ => Ok(()),

@@ -282,7 +282,7 @@ impl Node {
 
     pub(super) fn keep_guard_tidy(&mut self, now: Time, out: &mut Outbox) {
         let Some(guard) = &mut self.guard else { return };
-        if !self.requests.is_pulling() {
+        if !self.records.requests.is_pulling() {
             guard.partial_sets.remove_old(now);
         }
         guard.own_probes.remove_old(now);

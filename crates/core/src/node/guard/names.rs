@@ -49,14 +49,14 @@ impl Node {
         }
         let is_taken = self.holder_of(&record.name).is_some_and(|holder| !self.have_one_identity(holder, id));
         let Some(guard) = &mut self.guard else { return record };
-        let came_later = !self.joining.is_ready() && guard.names.renamed.contains(&id);
+        let came_later = !self.own.joining.is_ready() && guard.names.renamed.contains(&id);
         if !is_taken && !came_later {
             guard.names.renamed.remove(&id);
             guard.names.holders.insert(record.name.to_ascii_lowercase(), id);
             return record;
         }
         // This member keeps its own name in its own view, but may have come later.
-        if self.joining.is_ready() {
+        if self.own.joining.is_ready() {
             guard.names.renamed.insert(id);
         }
         let kept = (0..=KEPT_BYTES_MAX).rev().find_map(|end| record.name.get(..end)).unwrap_or_default();

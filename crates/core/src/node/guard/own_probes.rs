@@ -124,7 +124,7 @@ impl Node {
             let report @ StatusUpdate { finding, by, witnesses, .. } = check.report;
             guard.own_probes.open.remove(&id);
             guard.own_probes.disproved.insert(id, (report, now));
-            self.history.add(now, id, Observation::UpdateDisputed { finding, by, confirmations: witnesses });
+            self.members.history.add(now, id, Observation::UpdateDisputed { finding, by, confirmations: witnesses });
             self.count_refusal(IdentityCheck::OwnProbe);
         }
     }

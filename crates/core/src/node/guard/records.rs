@@ -5,7 +5,7 @@ use crate::effect::Outbox;
 use crate::identity::{IdentityCheck, proof};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
-use crate::node::records::StoreResult;
+use crate::node::records::storing::StoreResult;
 use crate::time::Time;
 use crate::wire::{Record, RecordBody};
 
@@ -41,7 +41,7 @@ impl Node {
             return StoreResult::Known;
         }
         if record.version <= self.table.version(owner, &record.key).max(self.table.watermark(owner)) {
-            self.gossip.receive_record_again(&record, until);
+            self.records.gossip.receive_record_again(&record, until);
             return StoreResult::Known;
         }
         if let RecordBody::Large { len, hash } = record.body {

@@ -9,7 +9,7 @@ use crate::effect::Outbox;
 use crate::identity::{IdentityNotice, RootCertificate, RulesSignature};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::node::Node;
-use crate::node::survey::{ASK_AGAIN_AFTER, SURVEYED_AT_ONCE};
+use crate::node::records::survey::{ASK_AGAIN_AFTER, SURVEYED_AT_ONCE};
 use crate::time::Time;
 
 /// The most refused rules that are remembered. One is enough for the report.

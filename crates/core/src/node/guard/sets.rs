@@ -11,7 +11,7 @@ use crate::identity::credentials::Credential;
 use crate::identity::proof::{self, SetHash};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
-use crate::node::records::StoreResult;
+use crate::node::records::storing::StoreResult;
 use crate::records::Key;
 use crate::records::anti_entropy::delta_bytes;
 use crate::records::table::SINGLE_PROOFS_MAX;
@@ -135,7 +135,7 @@ impl Node {
     }
 
     pub(super) fn provenance_of(&self, sender: NodeId) -> Provenance {
-        let is_joining = !self.is_ready() || !self.joining.has_met_cluster();
+        let is_joining = !self.is_ready() || !self.own.joining.has_met_cluster();
         if is_joining && sender != UNPROVEN { Provenance::Join } else { Provenance::Hearsay }
     }
 
@@ -193,7 +193,7 @@ impl Node {
         let (id, epoch) = (delta.owner.id, delta.owner.epoch);
         let was_last_resort = from.id == id && delta.is_whole && delta.since == 0;
         if let Some(owner) =
-            self.present(id).filter(|_| !was_last_resort && !self.requests.wanted_owners().contains(&id))
+            self.present(id).filter(|_| !was_last_resort && !self.records.requests.wanted_owners().contains(&id))
         {
             let whole = from.id == id || self.awaits_set_of(id);
             let since = if whole { 0 } else { self.table.watermark(delta.owner) };

@@ -22,7 +22,7 @@ impl Node {
     /// What this member may publish. `None` if no policy is enforced, or the member cannot know it yet.
     pub fn instance_policy(&self) -> Option<InstancePolicy> {
         let guard = self.guard.as_ref()?;
-        let applies = guard.enforces(IdentityCheck::Policy) && self.joining.has_met_cluster();
+        let applies = guard.enforces(IdentityCheck::Policy) && self.own.joining.has_met_cluster();
         applies.then(|| InstancePolicy {
             identity: guard.certified.identity.clone(),
             rules: Arc::clone(guard.rules.access()),

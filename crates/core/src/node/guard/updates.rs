@@ -92,7 +92,11 @@ impl Node {
         if update.subject == self.config.id && update.finding.is_failure() {
             // The report may be a lie, so `explain` must be able to name its author.
             let StatusUpdate { subject, finding, by, witnesses: confirmations, .. } = update;
-            self.history.add(self.clock.now(), subject, Observation::UpdateDisputed { finding, by, confirmations });
+            self.members.history.add(
+                self.clock.now(),
+                subject,
+                Observation::UpdateDisputed { finding, by, confirmations },
+            );
         }
         match update.finding {
             Finding::Clear if !is_signed && guard.makes(IdentityCheck::Refutation) => {

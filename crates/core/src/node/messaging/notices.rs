@@ -54,7 +54,7 @@ impl Node {
 
     pub(in crate::node) const fn note_gossip_for_notices(&mut self, now: Time) {
         self.messaging.reach.heard_at = now;
-        if self.joining.has_met_cluster() {
+        if self.own.joining.has_met_cluster() {
             self.messaging.reach.isolated_since = None;
         }
     }
@@ -137,7 +137,7 @@ impl Node {
 
     /// After packet loss, the detector can take many seconds until it is sure of an isolation. Silence is enough here.
     fn hears_no_member(&self, now: Time) -> bool {
-        let is_alone = !self.joining.has_met_cluster() && (self.is_ready() || self.roster.present_len() == 0);
+        let is_alone = !self.own.joining.has_met_cluster() && (self.is_ready() || self.roster.present_len() == 0);
         let is_silent = now.since(self.messaging.reach.heard_at) > 2 * self.config.tuning.detector.probe_interval;
         is_alone || self.is_cut_off() || (is_silent && self.roster.reachable_len() > 0)
     }

@@ -68,7 +68,7 @@ impl Node {
 
     /// The batch in which changes of this record are counted, and may wait.
     pub(in crate::node) fn batch_of(&mut self, key: &Key) -> &mut Batch {
-        if key.value_key().is_some() { &mut self.messaging.values.batch } else { &mut self.batch }
+        if key.value_key().is_some() { &mut self.messaging.values.batch } else { &mut self.records.batch }
     }
 
     /// Brings the view up to date with the records, and with the members that these reports are about.

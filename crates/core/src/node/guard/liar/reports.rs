@@ -53,8 +53,8 @@ pub(super) fn report(node: &mut Node, lie: Lie, subject: NodeId, out: &mut Outbo
 
 /// Sends the datagram in clear, and with the only keys that the liar has.
 pub(super) fn forge_datagram(node: &mut Node, victim: &Peer, out: &mut Outbox) {
-    let counter = node.own_peer.next_header(DatagramKind::Gossip).counter;
-    let header = Header::new(DatagramKind::Gossip, node.own_peer.cluster(), victim, counter);
+    let counter = node.own.peer.next_header(DatagramKind::Gossip).counter;
+    let header = Header::new(DatagramKind::Gossip, node.own.peer.cluster(), victim, counter);
     let forged = |to: &Peer| {
         let (subject, generation, by) = (to.id, to.generation, victim.id);
         let report = StatusUpdate { subject, generation, turn: 1, finding: Finding::Down, by, witnesses: u8::MAX };

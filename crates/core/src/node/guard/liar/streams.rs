@@ -9,7 +9,7 @@ use crate::identity::SignedRules;
 use crate::membership::status_update::Finding;
 use crate::membership::{Generation, Peer};
 use crate::node::Node;
-use crate::node::open_requests::OpenRequest;
+use crate::node::records::open_requests::OpenRequest;
 use crate::records::anti_entropy::DELTA_BYTES_MAX;
 use crate::wire::{
     Delta, FrameRequest, FrameResponse, Introduction, ListedMember, ListedState, RecordBody, WIRE_NEWEST,

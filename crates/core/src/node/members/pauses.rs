@@ -1,0 +1,72 @@
+//! Pauses: measures the stalls of this member, tells its predecessors of them, and hands out the host probes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::detector::{MeasuredStall, STALL_MIN};
+use crate::membership::{NodeId, Peer};
+use crate::node::Node;
+use crate::time::Time;
+use crate::wire::{Probe, StallFigureList, WIRE_WITH_STALL_LISTS};
+
+/// How long a member may stand still.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct PauseAllowance {
+    /// The stall figure that the member has measured; zero if this member was not told of one.
+    pub measured: Duration,
+    /// How long a silence of its host is waited out: the longest of its figure, the setting `machine_pause`, and for a
+    /// new member the usual figure of the cluster.
+    pub allowed: Duration,
+}
+
+impl Node {
+    /// The members to whose TCP port the driver should connect after the last input. An accepted connection is an
+    /// [`Input::HostAnswered`](crate::effect::Input::HostAnswered). Any other result needs no input.
+    pub fn hosts_to_probe(&self) -> &[Peer] {
+        &self.members.hosts_to_probe
+    }
+
+    /// How long a member may stand still, also this one; `None` if the member is unknown.
+    pub fn pause_allowance(&self, id: NodeId) -> Option<PauseAllowance> {
+        let now = self.clock.now();
+        let stalls = &self.detector.stalls;
+        let (measured, known_for) = if id == self.config.id {
+            (stalls.own.figure(), self.clock.uptime(now))
+        } else {
+            (stalls.of(id), now.since(self.roster.get(id)?.since))
+        };
+        let allowed = self.detector.pause_for_figure(stalls.expected(measured, known_for, &self.roster));
+        Some(PauseAllowance { measured, allowed })
+    }
+
+    /// The known stall figures that are not zero: those of this member and of its near successors on the ring.
+    pub fn stall_figures(&self) -> BTreeMap<NodeId, Duration> {
+        let stalls = &self.detector.stalls;
+        let own = (self.config.id, stalls.own.figure());
+        stalls.of_others().chain([own]).filter(|(_, figure)| !figure.is_zero()).collect()
+    }
+
+    /// Notes how late an input comes. After a stall, the first one is often a datagram, and not the wake-up.
+    pub(in crate::node) fn measure_stall(&mut self, now: Time) {
+        let last_input = self.clock.now();
+        if now.since(last_input) >= STALL_MIN && self.roster.present_len() > 0 {
+            let due = self.detector.next_wake().min(self.clock.next_housekeeping());
+            let (at_least, at_most) = (now.since(due.max(last_input)), now.since(last_input));
+            if self.is_ready() {
+                self.detector.stalls.own.note(MeasuredStall { ended: now, at_least, at_most });
+            }
+            self.note_stall_for_queries(last_input, now, at_least);
+        }
+    }
+
+    /// The stall figures that go with a probe message.
+    pub(super) fn stall_figures_beside(&mut self, probe: &Probe, to: &Peer) -> Option<StallFigureList> {
+        let list = match probe {
+            Probe::Pong { .. } => self.detector.stalls.list_for(to.id, &self.roster),
+            Probe::Heartbeat { .. } => self.detector.stalls.changed_list_for(to.id, &self.roster),
+            Probe::Ping { .. } | Probe::Ask { .. } | Probe::Report { .. } => None,
+        };
+        list.filter(|_| self.common_wire_version(to) >= WIRE_WITH_STALL_LISTS)
+    }
+}
