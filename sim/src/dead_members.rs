@@ -48,7 +48,8 @@ impl DeadMembers {
             let is_dead = |peer: &Peer| (peer.id, peer.epoch()) == crash.start();
             let mut sampled = free.iter().filter(|(host, _)| is_sampled(*host, world.host_count()));
             if let Some((observer, node)) = sampled.find(|(_, node)| node.live_members().iter().any(is_dead)) {
-                let (host, limit) = (crash.host, limit(node));
+                let host = crash.host;
+                let limit = limit(node);
                 return Err(format!(
                     "dead host {host} is in the view of host {observer} after {waited:.0?}, limit {limit:.0?}"
                 ));

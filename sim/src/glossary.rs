@@ -113,7 +113,9 @@ fn listed_meaning(metric: &str) -> Option<MetricMeaning> {
 /// Says which members were in no other view, by the figures of a run. `None` if there were none.
 pub(crate) fn unlisted_members(figures: &BTreeMap<String, f64>) -> Option<String> {
     let [count, host, longest] = ["members_unlisted", "unlisted_host", "unlisted_max_s"].map(|name| figures.get(name));
-    let (count, host, longest) = (count?, host?, with_unit("_s", *longest?));
+    let count = count?;
+    let host = host?;
+    let longest = with_unit("_s", *longest?);
     Some(format!("Members that ran, but were in no other view: {count}. The longest was host {host}, for {longest}."))
 }
 

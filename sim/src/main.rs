@@ -495,7 +495,8 @@ fn oracle_command(args: &OracleArgs) -> Result<bool, CommandFailure> {
 fn experiment_command(args: &ExperimentArgs) -> Result<bool, CommandFailure> {
     let chosen = experiment::named(&args.name).map_err(CommandFailure::Wrong)?;
     let setting = ExperimentOptions { nodes: args.nodes, network: args.network };
-    let (mut all_pass, mut all_found) = (true, Vec::new());
+    let mut all_pass = true;
+    let mut all_found = Vec::new();
     for experiment in chosen {
         let seeds = if args.trace { 1 } else { args.seeds };
         let last = args.from.wrapping_add(seeds - 1);

@@ -112,7 +112,8 @@ pub fn replay(
         })?;
         match next {
             ReplayStep::Input((number, now, what)) => {
-                (replayed.inputs, replayed.lasted) = (number, now.since(replay.started));
+                replayed.inputs = number;
+                replayed.lasted = now.since(replay.started);
                 replayed.first_difference = replayed.first_difference.or(what.map(|what| (number, now, what)));
             }
             ReplayStep::End(reason) => {

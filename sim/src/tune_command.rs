@@ -113,8 +113,11 @@ impl TuneArgs {
         let scenario =
             scenario.map_err(|error| if self.scenario.is_some() { error.to_string() } else { error.what })?;
         let mut world = TuneWorld::default();
-        (world.nodes, world.zones, world.rtt) = (self.nodes, self.zones, self.rtt.clone());
-        (world.loss, world.pauses) = (self.loss, self.pauses.clone());
+        world.nodes = self.nodes;
+        world.zones = self.zones;
+        world.rtt = self.rtt.clone();
+        world.loss = self.loss;
+        world.pauses = self.pauses.clone();
         world.process_pauses.clone_from(&self.process_pauses);
         world.apply(scenario, |path| text_file::read(path).map_err(io::Error::other))
     }
@@ -126,8 +129,11 @@ impl TuneArgs {
 
 pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     let mut question = TuneQuestion::new(args.scenario().map_err(CommandFailure::Wrong)?, args.wishes());
-    (question.candidates, question.seeds, question.from) = (args.candidates.into(), args.seeds.into(), args.from);
-    (question.ranking, question.crashes_per_month) = (args.rank, args.crashes.per_month());
+    question.candidates = args.candidates.into();
+    question.seeds = args.seeds.into();
+    question.from = args.from;
+    question.ranking = args.rank;
+    question.crashes_per_month = args.crashes.per_month();
     question.partition_p95 = args.partition_p95;
     args.out.iter().chain(&args.html).try_for_each(|path| check_writable(path))?;
     #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]

@@ -167,7 +167,8 @@ impl PlaceOrder {
 
     /// The number of places before `hash`. `is_before` decides about those whose hashes begin alike.
     pub(crate) fn count_before(&self, hash: u64, is_before: impl Fn(Place) -> bool) -> usize {
-        let (len, wanted) = (self.len(), prefix(hash));
+        let len = self.len();
+        let wanted = prefix(hash);
         let is_before = |&(other, place): &(u16, Place)| other < wanted || (other == wanted && is_before(place));
         // The value of a hash tells roughly where it is in the sorted list. A search that starts there touches a few
         // neighbours; a binary search would touch a dozen distant places in memory.

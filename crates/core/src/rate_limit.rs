@@ -56,7 +56,8 @@ impl TokenBucket {
     /// Takes `count` tokens, even if fewer are left. The debt is at most what the bucket gains in one second. The
     /// bucket has no token again before the debt is repaid.
     pub(crate) fn take_with_debt(&mut self, now: Time, count: u8) {
-        (self.tokens, self.updated_at) = ((self.filled(now) - f64::from(count)).max(-self.per_second), now);
+        self.tokens = (self.filled(now) - f64::from(count)).max(-self.per_second);
+        self.updated_at = now;
     }
 
     /// Takes a token. Returns `false` if there is none.

@@ -118,7 +118,8 @@ impl SimulatedClient {
 
     /// Prepares for faults that outlast statements.
     pub(super) const fn meet_small_bounds(&mut self, writes_again_at: Option<Time>) {
-        (self.has_small_bounds, self.writes_again_at) = (true, writes_again_at);
+        self.has_small_bounds = true;
+        self.writes_again_at = writes_again_at;
     }
 
     /// An agent returns that may have a change whose end is forgotten. Only a registration keeps that from holding.
@@ -132,7 +133,9 @@ impl SimulatedClient {
             entry.note_end_of(host);
         }
         self.removal.take_if(|removal| removal.agent == host);
-        if let Some(informed) = self.informed.as_mut().filter(|_| !keeps_its_disk || self.written_at != Some(host)) {
+        if let Some(informed) = self.informed.as_mut()
+            && (!keeps_its_disk || self.written_at != Some(host))
+        {
             informed.remove(&host);
         }
     }
@@ -188,14 +191,17 @@ impl SimulatedClient {
     /// Asks for a lasting removal of its id, without a random choice.
     #[cfg(test)]
     pub(super) fn ask_to_remove(&mut self) -> AgentRequest {
-        (self.open, self.is_wanted) = (Some(ModelEffect::Remove), false);
+        self.open = Some(ModelEffect::Remove);
+        self.is_wanted = false;
         AgentRequest::Remove(Removal::Id(self.id(), Retention::Lasting))
     }
 
     /// Asks for the removal of all ids with its key as their prefix, as Consul's catalog does.
     #[cfg(test)]
     pub(super) fn ask_to_remove_prefix(&mut self) -> AgentRequest {
-        (self.open, self.is_wanted, self.entry) = (Some(ModelEffect::Remove), false, None);
+        self.open = Some(ModelEffect::Remove);
+        self.is_wanted = false;
+        self.entry = None;
         AgentRequest::Remove(Removal::Prefix(SharedId::prefix(IdSpace::Etcd, self.key.as_str())))
     }
 
@@ -221,7 +227,8 @@ impl SimulatedClient {
                 if effect == ModelEffect::Remove && self.has_lasting_removals() {
                     self.removal = Some(RemovalModel::new(agent));
                 }
-                (self.must_register, self.written_at) = (false, Some(agent));
+                self.must_register = false;
+                self.written_at = Some(agent);
                 self.informed.iter_mut().for_each(|informed| *informed = [agent].into());
             }
             (_, AgentAnswer::Lost) => {
@@ -270,7 +277,8 @@ impl SimulatedClient {
         if !self.is_busy(now) {
             return None;
         }
-        let (weight, is_on) = (rng.random_range(2..100), rng.random_bool(0.7));
+        let weight = rng.random_range(2..100);
+        let is_on = rng.random_bool(0.7);
         let (effect, change) = match (rng.random_range(0..20), self.kind) {
             (0..4, _) => return Some(self.registration()),
             _ if !self.is_wanted => return None,
@@ -313,8 +321,8 @@ impl SimulatedClient {
     }
 
     fn removal(&mut self, rng: &mut Xoshiro256PlusPlus) -> (ModelEffect, AgentRequest) {
-        let request = match (self.kind, self.session().filter(|_| rng.random_bool(0.5))) {
-            (_, Some(session)) => AgentRequest::Close(session),
+        let request = match (self.kind, self.session()) {
+            (_, Some(session)) if rng.random_bool(0.5) => AgentRequest::Close(session),
             (ClientKind::Lasting, _) if rng.random_bool(0.3) => {
                 AgentRequest::Remove(Removal::Prefix(SharedId::prefix(IdSpace::Etcd, self.key.as_str())))
             }

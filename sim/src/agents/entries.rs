@@ -72,14 +72,17 @@ impl EntryModel {
         }
     }
 
+    /// An entry shares the maintenance of its holder while the holder serves it, and at a stand-in too if it has the
+    /// holder's address. Only there can an operator take it out of that maintenance.
     fn allows(&self, status: &InstanceStatus, is_at_holder: bool) -> bool {
         let is_in_maintenance =
             self.holder == AgentCondition::InMaintenance && (is_at_holder || self.is_at_holders_address);
         let is_critical = self.holder == AgentCondition::Unwell && is_at_holder;
+        let may_be_taken_out = self.may_leave_maintenance && !is_at_holder;
         match status {
             InstanceStatus::Maintenance(reason) => **reason != *AGENT_REASON || is_in_maintenance,
             InstanceStatus::Critical => is_critical,
-            _ if is_in_maintenance => self.may_leave_maintenance && !is_at_holder,
+            _ if is_in_maintenance => may_be_taken_out,
             _ => !is_critical,
         }
     }

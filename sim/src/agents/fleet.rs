@@ -160,9 +160,9 @@ impl AgentFleet {
 
     pub(super) fn request(&mut self, agent: HostIndex, client: usize, request: AgentRequest, rights: &WriteRights) {
         let is_serving = self.serving(agent).is_some();
-        match self.hosts[agent].process.as_mut().filter(|_| is_serving) {
-            Some(process) => process.request(&mut self.world, client, request, rights),
-            None => self.answers.push(GivenAnswer { agent, client, answer: AgentAnswer::TryAgain }),
+        match &mut self.hosts[agent].process {
+            Some(process) if is_serving => process.request(&mut self.world, client, request, rights),
+            _ => self.answers.push(GivenAnswer { agent, client, answer: AgentAnswer::TryAgain }),
         }
         self.work(agent);
         self.follow_inputs();
@@ -171,7 +171,10 @@ impl AgentFleet {
     /// Runs the next event that is due by `end`.
     pub(super) fn step(&mut self, end: Time) {
         let next_work = |host: &AgentHost| {
-            let process = host.process.as_ref().filter(|_| !host.is_paused)?;
+            if host.is_paused {
+                return None;
+            }
+            let process = host.process.as_ref()?;
             [process.next_work(), host.alone_at, host.loads_at].into_iter().flatten().min()
         };
         match self.hosts.iter().enumerate().filter_map(|(index, host)| Some((next_work(host)?, index))).min() {
@@ -272,7 +275,8 @@ impl AgentFleet {
     }
 
     fn work(&mut self, agent: HostIndex) {
-        let (now, is_agent) = (self.now(), agent < self.agents_len());
+        let now = self.now();
+        let is_agent = agent < self.agents_len();
         let condition = self.condition(agent);
         let AgentHost { process, alone_at, loads_at, is_paused: false, .. } = &mut self.hosts[agent] else { return };
         if process.is_none() {

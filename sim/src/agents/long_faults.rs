@@ -32,7 +32,8 @@ impl HistoryPlan {
             removals_max: if rng.random_bool(0.5) { rng.random_range(6..48) } else { ROOM_FOR_ALL_ENDS },
         };
         self.loss = if rng.random_bool(0.3) { 0.05 } else { 0.0 };
-        let (at, away) = (Time::from(BUSY_FOR.mul_f64(rng.random_range(0.2..0.6))), self.draw_length(rng));
+        let at = Time::from(BUSY_FOR.mul_f64(rng.random_range(0.2..0.6)));
+        let away = self.draw_length(rng);
         let mut hosts: Vec<_> = (0..self.agents).collect();
         hosts.shuffle(rng);
         let (side, rest) = hosts.split_at(rng.random_range(1..=self.agents / 2));

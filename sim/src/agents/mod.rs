@@ -110,7 +110,8 @@ fn draw_client(number: usize, plan: &HistoryPlan, rng: &mut Xoshiro256PlusPlus) 
         _ => {}
     }
     if plan.has_small_bounds() {
-        client.meet_small_bounds(plan.busy_again_at.filter(|_| rng.random_bool(0.5)));
+        let writes_again = plan.busy_again_at.is_some() && rng.random_bool(0.5);
+        client.meet_small_bounds(if writes_again { plan.busy_again_at } else { None });
     }
     if plan.has_wrong_clocks() || plan.has_small_bounds() {
         client.is_modelled = rng.random_bool(0.75);
@@ -206,7 +207,9 @@ impl HistoryRun {
         if let Some((agent, request)) = client.ask(self.fleet.now(), any, &mut self.rng) {
             client.note_request(self.fleet.condition(agent));
             self.fleet.request(agent, number, request, &client.rights);
-        } else if let Some(agent) = self.fleet.member_mut(any).filter(|_| client.entry.is_some()) {
+        } else if let Some(agent) = self.fleet.member_mut(any)
+            && client.entry.is_some()
+        {
             let checked = agent.check_rights(&client.id(), &client.rights);
             checked.map_err(|what| self.with_history(Some(number), &format!("{what} at {any}")))?;
         }

@@ -139,14 +139,16 @@ impl HistoryPlan {
 
     /// One agent returns after the brief removals are forgotten.
     fn draw_long_absence(&mut self, rng: &mut Xoshiro256PlusPlus) {
-        let (host, at) = (rng.random_range(0..self.agents), Time::from(BUSY_FOR / 3));
+        let host = rng.random_range(0..self.agents);
+        let at = Time::from(BUSY_FOR / 3);
         self.steps.push((at, AgentFault::Retire(host)));
         self.draw_restart(host, at + RETIRING, BRIEF_KEPT.mul_f64(1.3), rng);
     }
 
     /// One clock is a year ahead when the agents meet, and then is right like all others.
     fn draw_faults_after_a_jump(&mut self, rng: &mut Xoshiro256PlusPlus) {
-        let (host, year_s) = (rng.random_range(0..self.agents), 365 * 24 * 3_600);
+        let host = rng.random_range(0..self.agents);
+        let year_s = 365 * 24 * 3_600;
         if rng.random_bool(0.5) {
             self.draw_overlapping_faults(rng);
         } else {
@@ -154,12 +156,14 @@ impl HistoryPlan {
         }
         self.steps.push((Time::ZERO, AgentFault::StepClock(host, year_s)));
         self.steps.push((RETIRING.into(), AgentFault::StepClock(host, -year_s)));
-        (self.clock_errors, self.loss) = (Vec::new(), 0.0);
+        self.clock_errors = Vec::new();
+        self.loss = 0.0;
     }
 
     /// The agent takes writes before it has heard the clock of another one.
     fn draw_start_behind_a_cut(&mut self, rng: &mut Xoshiro256PlusPlus) {
-        let (host, at) = (rng.random_range(0..self.agents), Time::from(BUSY_FOR / 6));
+        let host = rng.random_range(0..self.agents);
+        let at = Time::from(BUSY_FOR / 6);
         let starts = self.draw_restart(host, at, BUSY_FOR / 6, rng);
         self.steps.extend([(starts, AgentFault::CutOff(vec![host])), (BUSY_FOR.into(), AgentFault::Heal)]);
         self.faults += 1;
@@ -177,7 +181,8 @@ impl HistoryPlan {
 
     fn draw_overlapping_faults(&mut self, rng: &mut Xoshiro256PlusPlus) {
         self.loss = if rng.random_bool(0.3) { 0.05 } else { 0.0 };
-        let (mut at, mut free_at) = (Time::from(Duration::from_secs(3)), vec![Time::ZERO; self.agents]);
+        let mut at = Time::from(Duration::from_secs(3));
+        let mut free_at = vec![Time::ZERO; self.agents];
         while at < Time::from(BUSY_FOR) {
             let millis = [0, 50, 300, 1_000, 1_000, 2_000, 2_000, 4_000, 4_000, 4_000, 8_000, 40_000].choose(rng);
             let lasts = Duration::from_millis(*millis.expect("the list is not empty"));

@@ -54,7 +54,8 @@ pub fn advice_with_old_keys(advice: &TuneAdvice) -> Value {
         is_chosen: row.is_answer && advice.fits(),
     };
     let candidates = advice.candidates.iter().map(old_row).collect();
-    let (old, mut result) = (with_old_keys(&TuneFile { wishes: advice.wishes.required, candidates }), json!(advice));
+    let old = with_old_keys(&TuneFile { wishes: advice.wishes.required, candidates });
+    let mut result = json!(advice);
     for (place, row) in advice.candidates.iter().enumerate() {
         let written = &mut result["candidates"][place];
         for (key, value) in old["candidates"][place].as_object().into_iter().flatten() {

@@ -363,7 +363,8 @@ impl TuneResult {
         let [detect, _, bytes] = measured.values();
         let [detect_wished, false_wished, bytes_wished] = self.wishes.values();
         let falses = if measured.false_reports == 0.0 {
-            let (hours, below) = (measured.hours, measured.false_per_month_limit());
+            let hours = measured.hours;
+            let below = measured.false_per_month_limit();
             format!(
                 "no healthy member was called unreachable in {hours:.2} hours (95 % confidence: below {below:.0} a \
                  month)"
@@ -400,7 +401,8 @@ impl TuneResult {
                 self.wishes.are_met(measured).iter().enumerate().all(|(other, is_met)| *is_met || other == index)
             };
             let best = whole.iter().filter(others_met).map(|m| m.values()[index]).min_by(f64::total_cmp)?;
-            let (best, wished) = (written(index, best), written(index, self.wishes.values()[index]));
+            let best = written(index, best);
+            let wished = written(index, self.wishes.values()[index]);
             Some(format!("{name} cannot be met: with the other two met, the best is {best}, required {wished}"))
         };
         let lines: Vec<String> = NAMES.iter().enumerate().filter_map(binds).collect();

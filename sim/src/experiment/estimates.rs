@@ -64,7 +64,8 @@ pub(crate) fn estimate_accuracy(world: &mut World, nodes: usize) -> Result<Vec<M
 
 impl ProfileTrial {
     fn run(&self, world: &mut World, nodes: usize) -> Result<[Measurement; 3], String> {
-        let (tuning, network) = (self.profile.tuning(), self.preset.network());
+        let tuning = self.profile.tuning();
+        let network = self.preset.network();
         let conditions = Conditions { members: nodes, rtt: Some(network.round_trip()), ..self.profile.conditions() };
         let promise = Estimate::of(&tuning, &conditions);
         let mut draw = || {

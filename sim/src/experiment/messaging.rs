@@ -114,7 +114,8 @@ pub(super) fn large_query(world: &mut World, nodes: usize) -> Result<Vec<Measure
     join(world, nodes)?;
     world.run_for(Duration::from_secs(5));
     world.act_messaging(0, MessagingAction::Query);
-    let (mut before, mut peak) = (datagrams_received(world), 0);
+    let mut before = datagrams_received(world);
+    let mut peak = 0;
     while world.messaging_figures().is_some_and(|figures| figures.queries.is_empty()) {
         world.run_for(PEAK_WINDOW);
         let after = datagrams_received(world);

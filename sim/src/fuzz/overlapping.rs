@@ -155,13 +155,17 @@ impl RandomTimeline {
             let mut place = EventPlace { host: self.any_survivor(), at };
             // A host's number follows from the order of the joins, so a join only begins a chain of events.
             let mut next = events.choose(&mut self.rng);
-            while let Some(event) = next.filter(|_| place.at < lasts) {
+            while let Some(event) = next
+                && place.at < lasts
+            {
                 place = self.add(*event, place);
                 let is_start = matches!(event, ClusterEvent::Join | ClusterEvent::Restart);
                 let hits_join = is_start && self.rng.random_bool(DISTURBED_JOINS_SHARE);
                 place.at += self.any_magnitude(if hits_join { self.joining.clone() } else { FOLLOWS_AFTER });
                 let followers = events.strip_prefix(&[ClusterEvent::Join]).unwrap_or(events);
-                next = followers.choose(&mut self.rng).filter(|_| hits_join || self.rng.random_bool(FOLLOWED_SHARE));
+                let follower = followers.choose(&mut self.rng);
+                let is_followed = follower.is_some() && (hits_join || self.rng.random_bool(FOLLOWED_SHARE));
+                next = if is_followed { follower } else { None };
             }
             at += self.rng.random_range(Duration::ZERO..gap_max);
         }

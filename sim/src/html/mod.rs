@@ -201,7 +201,8 @@ fn pareto(file: &TuneFile) -> String {
     if points.is_empty() || !(wide > 0.0 && high > 0.0) {
         return "<p>No settings were measured that detect every crash.</p>\n".to_owned();
     }
-    let (left, bottom) = (LEFT + 20.0, 300.0);
+    let left = LEFT + 20.0;
+    let bottom = 300.0;
     let x = |value: f64| left + value / wide * (WIDTH - left - 20.0);
     let y = |value: f64| bottom - value / high * (bottom - 16.0);
     let mut svg = format!(
@@ -215,7 +216,9 @@ fn pareto(file: &TuneFile) -> String {
     axes(&mut svg, (left, bottom), (wide, high), (&x, &y));
     for (row, (across, up)) in &points {
         let class = if row.is_chosen { "chosen" } else { "dot" };
-        let (at_x, at_y, size) = (x(*across), y(*up), 4.5);
+        let at_x = x(*across);
+        let at_y = y(*up);
+        let size = 4.5;
         let _ = writeln!(
             svg,
             "<circle class=\"{class}\" cx=\"{at_x:.1}\" cy=\"{at_y:.1}\" r=\"{size}\"><title>{}</title></circle>",
@@ -269,11 +272,13 @@ fn scatter(rows: &[SweepRow], horizontal: &str, vertical: &str) -> String {
     let points: Vec<(&SweepRow, MeanResult, MeanResult)> =
         rows.iter().filter_map(|row| Some((row, *row.figures.get(horizontal)?, *row.figures.get(vertical)?))).collect();
     let most = |of: fn(&(&SweepRow, MeanResult, MeanResult)) -> f64| points.iter().map(of).fold(0.0, f64::max);
-    let (wide, high) = (most(|p| p.1.mean) * 1.08, most(|p| p.2.mean + p.2.ci95) * 1.08);
+    let wide = most(|p| p.1.mean) * 1.08;
+    let high = most(|p| p.2.mean + p.2.ci95) * 1.08;
     if points.len() < 2 || wide <= 0.0 || high <= 0.0 {
         return String::new();
     }
-    let (left, bottom) = (LEFT + 20.0, 300.0);
+    let left = LEFT + 20.0;
+    let bottom = 300.0;
     let x = |value: f64| left + value / wide * (WIDTH - left - 20.0);
     let y = |value: f64| bottom - value / high * (bottom - 16.0);
     let mut svg = format!("<svg viewBox=\"0 0 {WIDTH} 340\" role=\"img\" aria-label=\"{vertical} by {horizontal}\">\n");
@@ -282,7 +287,8 @@ fn scatter(rows: &[SweepRow], horizontal: &str, vertical: &str) -> String {
     for (row, across, up) in &points {
         let (at_x, at_y) = (x(across.mean), y(up.mean));
         let name = escape(&in_words(&row.point));
-        let (low, top) = (y((up.mean - up.ci95).max(0.0)), y(up.mean + up.ci95));
+        let low = y((up.mean - up.ci95).max(0.0));
+        let top = y(up.mean + up.ci95);
         let _ = writeln!(
             svg,
             "<line class=\"bar\" x1=\"{at_x:.1}\" y1=\"{low:.1}\" x2=\"{at_x:.1}\" y2=\"{top:.1}\"/><circle \
@@ -290,7 +296,9 @@ fn scatter(rows: &[SweepRow], horizontal: &str, vertical: &str) -> String {
         );
         labels.draw(&mut svg, row, (at_x, at_y));
     }
-    let (right, below, across) = (WIDTH - 20.0, bottom + 34.0, title(horizontal));
+    let right = WIDTH - 20.0;
+    let below = bottom + 34.0;
+    let across = title(horizontal);
     let _ = writeln!(svg, "<text x=\"{right}\" y=\"{below}\" text-anchor=\"end\">{across}, {horizontal}</text>");
     let settings = escape(&points[0].0.point.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", "));
     let _ = writeln!(svg, "<text x=\"{left}\" y=\"{below}\">At each point: {settings}</text>");

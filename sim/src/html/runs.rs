@@ -52,7 +52,8 @@ impl RunResult {
     /// The result of a run of `scenario`, which is the scenario file `text` with the settings in `changed`.
     pub fn new(text: &str, changed: Vec<(String, String)>, scenario: &Scenario, outcome: RunOutcome) -> Self {
         let RunOutcome { seed, hash, failures, figures, simulated_s, film, .. } = outcome;
-        let (settings, zones) = (settings_of(scenario, seed), scenario.network().zones.into());
+        let settings = settings_of(scenario, seed);
+        let zones = scenario.network().zones.into();
         let steps = scenario.timeline.iter().take(MEASURED_STEPS_MAX.into());
         let steps = steps.map(|step| story::fault_name(step.get_ref())).collect();
         Self { about: about(text), changed, settings, zones, steps, seed, hash, failures, figures, simulated_s, film }
@@ -239,7 +240,8 @@ impl RunComparison<'_> {
 /// All settings of a run by their paths, such as `topology.nodes`. Defaults are included, so that a comparison can
 /// show both values.
 fn settings_of(scenario: &Scenario, seed: u64) -> BTreeMap<String, String> {
-    let (mut tree, tuning) = (json!(scenario), scenario.tuning.tuning());
+    let mut tree = json!(scenario);
+    let tuning = scenario.tuning.tuning();
     tree["tuning"] = SETTINGS.iter().map(|setting| (setting.name, setting.value(&tuning).to_string())).collect();
     tree["regions"] = json!(scenario.regions());
     tree["seed"] = seed.into();

@@ -110,7 +110,8 @@ impl TimelineChart<'_> {
 
     /// Draws the rows of one zone from `top` on, and returns where they end.
     fn draw_zone(&mut self, zone: Option<&String>, hosts: &[usize], top: f64) -> f64 {
-        let (row, high) = (self.row, self.row * hosts.len() as f64);
+        let row = self.row;
+        let high = self.row * hosts.len() as f64;
         self.draw_area(PRESENT, (0.0, 100.0), top, high);
         for (place, &host) in hosts.iter().enumerate() {
             let y = top + row * place as f64;
@@ -178,7 +179,8 @@ impl TimelineChart<'_> {
             _ => ("h", 3_600.0),
         };
         for (value, text) in round_marks((self.last - self.first) / secs) {
-            let (x, y) = (self.x(self.first + value * secs), bottom + 18.0);
+            let x = self.x(self.first + value * secs);
+            let y = bottom + 18.0;
             let _ = writeln!(self.svg, "<text x=\"{x:.1}%\" y=\"{y:.1}\" text-anchor=\"middle\">{text} {unit}</text>");
         }
     }
@@ -193,7 +195,8 @@ impl TimelineChart<'_> {
 
     /// Writes a text to the left of the chart.
     fn draw_label(&mut self, class: &str, text: &str, middle: f64) {
-        let (y, text) = (middle + 4.0, escape(text));
+        let y = middle + 4.0;
+        let text = escape(text);
         let _ = writeln!(self.svg, "<text class=\"{class}\" x=\"-6\" y=\"{y:.1}\" text-anchor=\"end\">{text}</text>");
     }
 }

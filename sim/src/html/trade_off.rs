@@ -79,13 +79,15 @@ pub(super) fn section(advice: &TuneAdvice) -> String {
 fn tried(advice: &TuneAdvice) -> String {
     let lines: Vec<_> = advice.candidates.iter().map(|row| advice.cells(row)).collect();
     let table = table(&advice.columns(), &lines);
-    let (members, legend) = (advice.members, advice.legend());
+    let members = advice.members;
+    let legend = advice.legend();
     format!("<h3>All settings that were tried, with {members} members</h3>\n{table}<small>{legend}</small>\n")
 }
 
 /// A plot for each wish against one setting.
 fn plots(advice: &TuneAdvice, setting: PlottedSetting) -> String {
-    let (other, answer) = (setting.other(), advice.answer_row().timing);
+    let other = setting.other();
+    let answer = advice.answer_row().timing;
     let pauses = advice.answer_row().pauses;
     let is_in_line = |row: &&AdviceRow| {
         other.of(row.timing) == other.of(answer) && row.pauses == pauses && row.figures.broken.is_none()
@@ -97,7 +99,9 @@ fn plots(advice: &TuneAdvice, setting: PlottedSetting) -> String {
         .stated()
         .map(|wish| TradeOffPlot::new(&rows, setting, wish, advice.wishes.limit(wish)).svg(advice.fits()))
         .collect();
-    let (name, other_name, fixed) = (setting.name(), other.name(), other.of(answer));
+    let name = setting.name();
+    let other_name = other.name();
+    let fixed = other.of(answer);
     format!(
         "<h3>By {name}, with {other_name} {fixed} and machine_pause {}</h3>\n<div class=\"plots\">{plots}</div>\n",
         pauses.machine_pause
@@ -118,7 +122,8 @@ struct TradeOffPlot<'a> {
 
 impl<'a> TradeOffPlot<'a> {
     fn new(rows: &'a [&'a AdviceRow], setting: PlottedSetting, wish: Wish, limit: f64) -> Self {
-        let (limit, values) = (limit * unit(wish).0, rows.iter().map(|row| row.figures.seen(wish) * unit(wish).0));
+        let limit = limit * unit(wish).0;
+        let values = rows.iter().map(|row| row.figures.seen(wish) * unit(wish).0);
         let highest = values.filter(|value| value.is_finite()).fold(0.0, f64::max);
         let highest = if highest == 0.0 { 1.0 } else { highest };
         let highest = if limit <= highest * WISH_SHOWN_WITHIN { highest.max(limit) } else { highest };
@@ -128,8 +133,8 @@ impl<'a> TradeOffPlot<'a> {
 
     fn x(&self, row: &AdviceRow) -> f64 {
         let log = |row: &AdviceRow| self.setting.of(row.timing).0.as_secs_f64().max(1e-6).ln();
-        let (first, last) =
-            (self.rows.first().map_or(0.0, |row| log(row)), self.rows.last().map_or(0.0, |row| log(row)));
+        let first = self.rows.first().map_or(0.0, |row| log(row));
+        let last = self.rows.last().map_or(0.0, |row| log(row));
         let share = if last > first { (log(row) - first) / (last - first) } else { 0.5 };
         LEFT + 10.0 + share * (RIGHT - LEFT - 10.0)
     }
@@ -157,7 +162,8 @@ impl<'a> TradeOffPlot<'a> {
             self.rows.iter().map(|row| format!("{:.1},{:.1} ", self.x(row), self.y(self.value(row)))).collect();
         let _ = writeln!(svg, "<polyline class=\"curve\" points=\"{points}\"/>");
         for row in self.rows {
-            let (x, y) = (self.x(row), self.y(self.value(row)));
+            let x = self.x(row);
+            let y = self.y(self.value(row));
             if self.wish == Wish::Detection {
                 let slowest = self.y(row.figures.seen(self.wish) * scale);
                 let _ = writeln!(svg, "<path class=\"bar\" d=\"M{x:.1} {y:.1}V{slowest:.1}m-3 0h6\"/>");
@@ -206,11 +212,13 @@ impl<'a> TradeOffPlot<'a> {
             let x = self.x(row);
             if labelled.iter().all(|other| (x - other).abs() >= LABELS_APART) {
                 labelled.push(x);
-                let (y, value) = (BOTTOM + 16.0, self.setting.of(row.timing));
+                let y = BOTTOM + 16.0;
+                let value = self.setting.of(row.timing);
                 let _ = writeln!(svg, "<text x=\"{x:.1}\" y=\"{y}\" text-anchor=\"middle\">{value}</text>");
             }
         }
-        let (y, name) = (BOTTOM + 31.0, self.setting.name());
+        let y = BOTTOM + 31.0;
+        let name = self.setting.name();
         svg + &format!("<text x=\"{RIGHT}\" y=\"{y}\" text-anchor=\"end\">{name}</text>\n")
     }
 }

@@ -503,7 +503,7 @@ impl NetworkLinks {
     }
 
     fn class(&self, from: usize, to: usize) -> usize {
-        if let Some(&class) = (!self.pairs.is_empty()).then(|| self.pairs.get(&(from, to))).flatten() {
+        if let Some(&class) = self.pairs.get(&(from, to)) {
             return class;
         }
         match self.between.len() {

@@ -378,7 +378,7 @@ impl Playground {
     }
 
     fn view(&self, host: HostIndex) -> Option<ViewReader> {
-        self.world.reader(host).filter(|_| self.is_running(host))
+        if self.is_running(host) { self.world.reader(host) } else { None }
     }
 
     fn is_online(&self, host: HostIndex) -> bool {

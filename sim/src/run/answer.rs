@@ -43,7 +43,8 @@ impl<'a> Answer<'a> {
     }
 
     fn what_happened(&self) -> Vec<String> {
-        let (nodes, lasts) = (self.scenario.topology.nodes, self.scenario.lasts);
+        let nodes = self.scenario.topology.nodes;
+        let lasts = self.scenario.lasts;
         let mut lines = vec![format!("A cluster of {nodes} has a timeline of {lasts}.")];
         lines.extend(story::steps(self.scenario));
         if self.runs.len() > 1 {

@@ -129,7 +129,8 @@ impl<'a> ScenarioCluster<'a> {
     }
 
     fn start_one(&mut self) -> Result<(), String> {
-        let (next, topology) = (self.world.host_count(), &self.scenario.topology);
+        let next = self.world.host_count();
+        let topology = &self.scenario.topology;
         let seeds = self.seeds_of(next);
         let starts_alone = seeds == [next] || (topology.preloaded && next < topology.nodes);
         let host = self.world.add_node(if starts_alone { &[] } else { &seeds });
@@ -143,8 +144,10 @@ impl<'a> ScenarioCluster<'a> {
 
     /// Plans the timeline, which begins now.
     pub(super) fn plan_timeline(&mut self) {
-        let (begin, span) = (self.world.now(), self.scenario.lasts.0);
-        (self.begin, self.end) = (begin, begin + span);
+        let begin = self.world.now();
+        let span = self.scenario.lasts.0;
+        self.begin = begin;
+        self.end = begin + span;
         self.world.begin_timeline();
         if self.scenario.regions().is_some_and(|regions| regions.loss.0 > 0.0) {
             self.faults_until = self.end;
@@ -278,7 +281,8 @@ impl<'a> ScenarioCluster<'a> {
         }
         let ends = step.lasts.map(|lasts| self.world.now() + lasts.0);
         if let WorldFault::Cut(from, to) = fault {
-            let (begin, end) = (self.world.now(), ends.unwrap_or(self.end));
+            let begin = self.world.now();
+            let end = ends.unwrap_or(self.end);
             let within_clusters = pairs(from, to).filter(|(from, to)| self.world.layout().joins(*from, *to));
             self.cuts.add(OneWayCut { pairs: within_clusters.collect(), begin, end });
         }
@@ -422,7 +426,8 @@ impl<'a> ScenarioCluster<'a> {
 
     fn churn(&mut self, down_for: Duration) -> Result<(), String> {
         // Seed hosts are spared, because restarted members join through them.
-        let (truth, seeds) = (self.world.ground_truth(), self.scenario.topology.seeds);
+        let truth = self.world.ground_truth();
+        let seeds = self.scenario.topology.seeds;
         let running = truth.running().map(|(host, _)| host).filter(|&host| truth.runs_normally(host));
         let candidates: Vec<HostIndex> =
             running.filter(|host| !self.world.layout().is_among_first(*host, seeds)).collect();

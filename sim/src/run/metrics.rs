@@ -140,7 +140,8 @@ impl RunMetrics {
         if log.canaries().is_empty() {
             return;
         }
-        let (mut due, mut heard) = (0_usize, Vec::new());
+        let mut due = 0_usize;
+        let mut heard = Vec::new();
         for canary in log.canaries() {
             due += canary.received.len() + canary.waiting.len();
             heard.extend(&canary.received);

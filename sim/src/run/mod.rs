@@ -437,7 +437,8 @@ impl<'a> Runner<'a> {
         if let Some(calls) = self.calls.take() {
             calls.record(&mut self.cluster.world, &mut self.metrics);
         }
-        let (world, metrics) = (&self.cluster.world, &mut self.metrics);
+        let world = &self.cluster.world;
+        let metrics = &mut self.metrics;
         metrics.record_reports(world);
         if !self.scenario.lasts.is_zero() {
             let hours = self.scenario.lasts.0.as_secs_f64() / 3_600.0;

@@ -80,7 +80,9 @@ impl fmt::Display for RunSummary<'_> {
         if harmless > 0.0 {
             writeln!(f, "  note: {harmless} of the faults had no effect: they met no packet, timer or start")?;
         }
-        let (name, failed, all) = (self.name, self.failed(), self.outcomes.len());
+        let name = self.name;
+        let failed = self.failed();
+        let all = self.outcomes.len();
         match (&self.scenario.known_to_fail, failed) {
             (None, 0) => writeln!(f, "pass {name}: {all} of {all} seeds held"),
             (None, _) => writeln!(f, "FAIL {name}: {failed} of {all} seeds did not hold"),

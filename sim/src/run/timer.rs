@@ -27,7 +27,8 @@ impl PhaseTimer {
 
     /// The callback that the run must call at the end of each phase.
     pub fn on_phase(&self) -> OnPhase {
-        let (begin, ends) = (self.begin, Arc::clone(&self.ends));
+        let begin = self.begin;
+        let ends = Arc::clone(&self.ends);
         Box::new(move |phase, at| {
             let took = (phase, at.since(Time::ZERO).as_secs_f64(), begin.elapsed().as_secs_f64());
             ends.lock().unwrap_or_else(PoisonError::into_inner).push(took);
@@ -41,7 +42,8 @@ impl PhaseTimer {
         let mut text = format!("  {simulated_s:.1} s simulated in {wall:.1} s: {speed:.0} to 1\n");
         let (mut simulated_before, mut wall_before) = (0.0, 0.0);
         for &(phase, simulated, wall) in self.ends.lock().unwrap_or_else(PoisonError::into_inner).iter() {
-            let (simulated_s, wall_s) = (simulated - simulated_before, wall - wall_before);
+            let simulated_s = simulated - simulated_before;
+            let wall_s = wall - wall_before;
             let word = match phase {
                 Phase::Joined => "joining",
                 Phase::Lasted => "timeline",
@@ -50,7 +52,8 @@ impl PhaseTimer {
             let speed = simulated_s / f64::max(wall_s, 1e-9);
             writeln!(text, "    {word:<10} {simulated_s:>9.1} s in {wall_s:>7.2} s: {speed:.0} to 1")
                 .expect("writing to a string does not fail");
-            (simulated_before, wall_before) = (simulated, wall);
+            simulated_before = simulated;
+            wall_before = wall;
         }
         text
     }

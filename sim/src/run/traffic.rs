@@ -45,7 +45,8 @@ impl TrafficMeter {
         self.samples += 1;
         self.running_sum += running;
         if let Some(before) = self.sampled.replace(sent) {
-            let (sent, node_s) = (sent - before, running as f64 * every.as_secs_f64());
+            let sent = sent - before;
+            let node_s = running as f64 * every.as_secs_f64();
             self.peak.0 = self.peak.0.max(sent.packets() as f64 / node_s);
             self.peak.1 = self.peak.1.max(sent.bytes() as f64 / node_s);
             self.last_packet_rates.push_front(sent.packets() as f64 / node_s);

@@ -136,7 +136,8 @@ impl Runner<'_> {
 
     fn measure_life(&mut self, lasts: Duration) -> Result<LifeTrial, String> {
         let world = &self.cluster.world;
-        let (traffic, ejections) = (world.traffic(), world.report_log().ejections());
+        let traffic = world.traffic();
+        let ejections = world.report_log().ejections();
         self.advance(self.cluster.end.min(world.now() + lasts))?;
         let world = &self.cluster.world;
         let member_s = world.host_count() as f64 * lasts.as_secs_f64();
@@ -224,7 +225,8 @@ impl Runner<'_> {
         let truth = world.ground_truth();
         let hosts: Vec<_> = truth.running().map(|(host, _)| host).filter(|host| truth.runs_normally(*host)).collect();
         let Some(&host) = hosts.choose(world.rng()) else { return Ok(None) };
-        let (index, deadline) = (world.report_log().losses().len(), world.now() + DETECTION_MAX);
+        let index = world.report_log().losses().len();
+        let deadline = world.now() + DETECTION_MAX;
         WorldFault::Crash(vec![host]).inject(world).map_err(|error| error.to_string())?;
         loop {
             let world = &self.cluster.world;

@@ -78,7 +78,8 @@ fn check_topology(scenario: &Scenario) -> Checked {
 }
 
 fn check_regions(scenario: &Scenario, regions: &RegionsConfig) -> Checked {
-    let (topology, count) = (&scenario.topology, regions.names.len());
+    let topology = &scenario.topology;
+    let count = regions.names.len();
     if !(2..=SCENARIO_REGIONS_MAX).contains(&count) {
         return Err(mistake(
             "regions.names",
@@ -89,7 +90,8 @@ fn check_regions(scenario: &Scenario, regions: &RegionsConfig) -> Checked {
     check_region_names("regions.failover", &regions.failover, &regions.names)?;
     if regions.rtt.len() != regions.pairs().count() {
         let pairs = regions.pairs().map(|(one, other)| format!("{} to {}", regions.names[one], regions.names[other]));
-        let (pairs, given) = (pairs.collect::<Vec<_>>().join(", "), regions.rtt.len());
+        let pairs = pairs.collect::<Vec<_>>().join(", ");
+        let given = regions.rtt.len();
         return Err(mistake("regions.rtt", format!("rtt needs one round trip for each pair ({pairs}), not {given}")));
     }
     regions.rtt.iter().try_for_each(|rtt| within("regions.rtt", *rtt, AT_ONCE, PACKET_DELAY_MAX))?;
@@ -176,9 +178,11 @@ fn size_of(scenario: &Scenario, known: &KnownHosts, path: &str, hosts: &HostSele
 }
 
 fn check_workload(scenario: &Scenario, load: &mut ScenarioLoad) -> Checked {
-    let (workload, secs) = (&scenario.workload, scenario.lasts.0.as_secs_f64());
+    let workload = &scenario.workload;
+    let secs = scenario.lasts.0.as_secs_f64();
     if workload.readers > scenario.topology.nodes {
-        let (nodes, readers) = (scenario.topology.nodes, workload.readers);
+        let nodes = scenario.topology.nodes;
+        let readers = workload.readers;
         let what = format!("workload.readers must be at most {nodes}, the number of nodes, not {readers}");
         return Err(mistake("workload.readers", what));
     }
@@ -228,7 +232,8 @@ fn check_step(scenario: &Scenario, path: &str, step: &Step) -> Checked {
     within_if_set(&at("settle_within"), step.settle_within, AT_ONCE, LASTS_MAX)?;
     within_if_set(&at("slow.by"), step.slow.as_ref().map(|slow| slow.by), AT_ONCE, PACKET_DELAY_MAX)?;
     within_if_set(&at("reroute.by"), step.reroute.as_ref().map(|way| way.by), AT_ONCE, PACKET_DELAY_MAX)?;
-    let (rate, factor) = (step.clock_rate.as_ref().map(|clock| clock.rate), f64::from(FACTOR_MAX));
+    let rate = step.clock_rate.as_ref().map(|clock| clock.rate);
+    let factor = f64::from(FACTOR_MAX);
     within_if_set(&at("clock_rate.rate"), rate, 1.0 / factor, factor)?;
     let by_secs = step.clock_step.as_ref().map(|clock| clock.by_secs);
     within_if_set(&at("clock_step.by_secs"), by_secs, -CLOCK_STEP_SECS_MAX, CLOCK_STEP_SECS_MAX)?;
@@ -264,7 +269,8 @@ struct ScenarioLoad {
 
 impl ScenarioLoad {
     fn add_step(&mut self, scenario: &Scenario, known: &KnownHosts, path: &str, step: &Step) -> Checked {
-        let (path, times) = (format!("{path}.{}", step.acts()[0]), step.times_within(scenario.lasts));
+        let path = format!("{path}.{}", step.acts()[0]);
+        let times = step.times_within(scenario.lasts);
         let sizes = step.selectors().into_iter().map(|hosts| Ok(size_of(scenario, known, &path, &hosts)? as f64));
         let sizes: Vec<f64> = sizes.collect::<Checked<_>>()?;
         let affected: f64 = if let Some(churn) = &step.churn {

@@ -67,7 +67,8 @@ impl TuningSpec {
 
     /// Reads each setting from its name and its value, but does not resolve them.
     fn unresolved(given: &[(&str, String)]) -> Result<Self, String> {
-        let (mut spec, mut explicit) = (Self::default(), Vec::new());
+        let mut spec = Self::default();
+        let mut explicit = Vec::new();
         for (name, value) in given {
             match *name {
                 "profile" => spec.profile = value.parse().map_err(|error| format!("{error}"))?,

@@ -126,7 +126,8 @@ impl TuneAdvice {
                     .to_owned(),
             );
         }
-        let (tuning, shipped) = (scenario.tuning.tuning(), Tuning::default());
+        let tuning = scenario.tuning.tuning();
+        let shipped = Tuning::default();
         let in_use = question.scenario.tuning.tuning();
         let named = SETTINGS.iter().filter(|setting| {
             let differs_from = |other| setting.value(&tuning) != setting.value(other);

@@ -94,7 +94,8 @@ pub(super) struct TrialPlan {
 
 impl TrialPlan {
     pub(super) fn new(scenario: &Scenario, effort: TrialEffort) -> Self {
-        let (members, is_steady) = (scenario.topology.nodes, is_steady(scenario));
+        let members = scenario.topology.nodes;
+        let is_steady = is_steady(scenario);
         let (mut life, crashes) = (scenario.clone(), scenario.clone());
         if is_steady {
             life = with_frequent_pauses(scenario);
@@ -161,7 +162,8 @@ impl TrialPlan {
 
     /// The next runs: `lives` that measure ejections, and some of the crashes that are still `wanted`.
     fn batch(&self, lives: usize, wanted: usize) -> impl Iterator<Item = TrialParts> {
-        let (in_batch, each) = (wanted.min(CRASHES_FOR_P99 / BATCHES), self.crashes_per_run);
+        let in_batch = wanted.min(CRASHES_FOR_P99 / BATCHES);
+        let each = self.crashes_per_run;
         let mut crashes = vec![0; if self.shares_runs { 0 } else { lives }];
         crashes.extend((0..in_batch).step_by(each).map(|planned| (wanted - planned).min(each)));
         crashes.resize(crashes.len().max(lives), 0);
@@ -253,11 +255,13 @@ fn pauses_apart_max(scenario: &Scenario) -> Span {
 
 /// A steady timeline in which rare pauses come more often, so that a run has enough of them.
 fn with_frequent_pauses(scenario: &Scenario) -> Scenario {
-    let (apart_max, mut scenario) = (pauses_apart_max(scenario), scenario.clone());
+    let apart_max = pauses_apart_max(scenario);
+    let mut scenario = scenario.clone();
     for step in scenario.timeline.iter_mut().map(Spanned::get_mut) {
         let Some((every, lasts)) = step.every.zip(step.lasts) else { continue };
         let every = every.min(apart_max.max(Span(lasts.0 * 2)));
-        (step.every, step.at) = (Some(every), step.at.min(every));
+        step.every = Some(every);
+        step.at = step.at.min(every);
     }
     scenario
 }

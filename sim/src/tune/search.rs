@@ -169,7 +169,8 @@ impl<'a> TimingSearch<'a> {
     }
 
     fn advice(&mut self) -> TuneAdvice {
-        let (in_use, wishes) = (self.candidates[0], self.question.limits());
+        let in_use = self.candidates[0];
+        let wishes = self.question.limits();
         let mut nearest = Vec::new();
         let (mut verdict, answer) = match self.fitting() {
             Ok(Some(settings)) => (SearchResult::Fits, settings),

@@ -52,7 +52,8 @@ impl TunedSettings {
     /// All that may be tried, beginning with those in use. All pauses are tried before the next timing, because a pause
     /// is waited out once, and a timeout at each step of the detector.
     pub(super) fn candidates(scenario: &Scenario) -> Vec<Self> {
-        let (in_use, pauses) = (scenario.tuning.tuning(), PauseSettings::candidates(scenario));
+        let in_use = scenario.tuning.tuning();
+        let pauses = PauseSettings::candidates(scenario);
         let with_pauses = |timing| pauses.iter().map(move |&pauses| Self { timing, pauses });
         ProbeTiming::of(&in_use).candidates().into_iter().flat_map(with_pauses).collect()
     }

@@ -75,7 +75,8 @@ impl TuneAdvice {
                     (value, format!("mean {mean}; {} crashes, {enough}", figures.crashes))
                 }
                 Wish::Ejections => {
-                    let (minutes, below) = (figures.hours * 60.0, wish.written(figures.ejections_below()));
+                    let minutes = figures.hours * 60.0;
+                    let below = wish.written(figures.ejections_below());
                     let count = figures.ejections;
                     (seen, format!("{count} in {minutes:.0} minutes, so below {below} with 95 % confidence"))
                 }
@@ -149,7 +150,8 @@ impl TuneAdvice {
         let whole = self.candidates.iter().filter(|row| row.figures.broken.is_none());
         let best = whole.min_by(|one, other| one.figures.proven(wish).total_cmp(&other.figures.proven(wish)))?;
         let (value, limit) = (best.figures.proven(wish), self.wishes.limit(wish));
-        let (name, timing) = (wish.name(), best.settings());
+        let name = wish.name();
+        let timing = best.settings();
         (value > limit).then(|| {
             let (value, limit) = (wish.written(value), wish.written(limit));
             format!("The wish for {name} of {limit} is not met: the best was {value}, with {timing}.")

@@ -221,7 +221,8 @@ impl NetworkSource {
             Self::Preset(preset, _) => (topology.network, topology.zones, topology.rtt) = (preset, None, None),
             Self::Measured(RttMatrix { zones, rtt_ms }) => {
                 let rows = rtt_ms.iter().map(|row| row.iter().copied().map(round_trip).collect());
-                (topology.zones, topology.rtt) = (Some(zones), Some(rows.collect::<Result<_, _>>()?));
+                topology.zones = Some(zones);
+                topology.rtt = Some(rows.collect::<Result<_, _>>()?);
             }
         }
         Ok(())

@@ -42,7 +42,8 @@ impl World {
 
     /// What the clocks of `host` show.
     pub(crate) fn read_clocks(&self, host: HostIndex) -> ClockReading {
-        let (host, now) = (&self.hosts[host], self.net.now);
+        let host = &self.hosts[host];
+        let now = self.net.now;
         ClockReading { now: host.clock.local(now), unix_us: host.unix_ms(Time::ZERO) * 1_000 + now.as_nanos() / 1_000 }
     }
 }

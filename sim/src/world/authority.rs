@@ -39,7 +39,8 @@ impl SimulatedAuthority {
     }
 
     pub(crate) fn named(name: &str, cluster: &str) -> Self {
-        let (params, key) = (authority_params(name, ALWAYS), key_of(name));
+        let params = authority_params(name, ALWAYS);
+        let key = key_of(name);
         let certificate = params.self_signed(&key).expect("Ed25519 signs anything");
         let trusted = Authorities::new(cluster, &[certificate.der()]).expect("webpki reads what rcgen writes");
         Self { issuer: Issuer::new(params, key), root: certificate.der().to_vec().into(), chain: Vec::new(), trusted }
@@ -47,7 +48,8 @@ impl SimulatedAuthority {
 
     /// An intermediate below this authority, for these seconds since 1970.
     pub(crate) fn intermediate(&self, name: &str, valid: Range<u64>) -> Self {
-        let (params, key) = (authority_params(name, valid), key_of(name));
+        let params = authority_params(name, valid);
+        let key = key_of(name);
         let certificate = params.signed_by(&key, &self.issuer).expect("Ed25519 signs anything");
         let chain = [certificate.der().to_vec().into()].into_iter().chain(self.chain.clone()).collect();
         Self { issuer: Issuer::new(params, key), root: self.root.clone(), chain, trusted: self.trusted.clone() }
@@ -55,7 +57,8 @@ impl SimulatedAuthority {
 
     /// Certifies an identity such as `service/web` for these seconds since 1970.
     pub(crate) fn issue(&self, identity: &str, valid: Range<u64>) -> IssuedCertificate {
-        let (mut params, key) = (valid_during(valid), key_of(identity));
+        let mut params = valid_during(valid);
+        let key = key_of(identity);
         let uri = format!("spiffe://{}/{identity}", self.trusted.cluster());
         params.subject_alt_names = vec![SanType::URI(uri.try_into().expect("checked names are ASCII"))];
         let certificate = params.signed_by(&key, &self.issuer).expect("Ed25519 signs anything");

@@ -390,7 +390,10 @@ pub fn stopped_members_are_not_listed(world: &World) -> Result<(), String> {
     compare_views(world, running_starts, |host, node, members| {
         let what = format!("host {host}: members in the view that do not run");
         fail_if_any(&what, listed_starts(node).difference(members).map(start_in_words))?;
-        let Some(tidings) = node.as_tidings().filter(|_| members.len() > 1) else { return Ok(()) };
+        if members.len() < 2 {
+            return Ok(());
+        }
+        let Some(tidings) = node.as_tidings() else { return Ok(()) };
         let may_be_held = |id| {
             let has_ended = tidings.reachability(id).is_some_and(|known| known.status.finding == Finding::Refused);
             tidings.partition_since().is_some() && !has_ended

@@ -139,7 +139,8 @@ impl EventView {
     pub fn check_complete(&self, members: &[Peer], listed: &[(Owner, Key, u64)]) -> Result<(), String> {
         self.check_against(members, listed)?;
         let instances = listed.iter().filter(|(_, key, _)| is_instance(key)).count();
-        let (told, known) = ((self.present().len(), self.present_instances().count()), (members.len(), instances));
+        let told = (self.present().len(), self.present_instances().count());
+        let known = (members.len(), instances);
         if told == known { Ok(()) } else { Err(format!("reported (members, instances) {told:?}, knows {known:?}")) }
     }
 

@@ -191,7 +191,8 @@ impl World {
     /// Marks the process as running normally, and records how long it was frozen or blocked. Returns the pause that
     /// ends.
     pub(super) fn end_pause(&mut self, host: HostIndex) -> ProcessPause {
-        let (state, now) = (&mut self.hosts[host], self.net.now);
+        let state = &mut self.hosts[host];
+        let now = self.net.now;
         state.holds.extend(state.held_since.take().map(|since| (since, now)));
         std::mem::take(&mut state.hold)
     }
@@ -270,7 +271,8 @@ impl World {
         let Some(&victim) = others.choose(&mut self.net.rng) else { return };
         let victim_peer = self.hosts[victim].node.as_ref().expect("it runs").peer();
         let key = self.hosts[victim].registered.first().cloned().unwrap_or_else(Key::member);
-        let (lie, number) = (self.net.rng.random_range(0..FALSE_STATEMENTS.len()), self.net.rng.random());
+        let lie = self.net.rng.random_range(0..FALSE_STATEMENTS.len());
+        let number = self.net.rng.random();
         self.trace.fault(self.net.now, &format!("{host} says of {victim}: {}", FALSE_STATEMENTS[lie]));
         let elsewhere = self.hosts[*others.choose(&mut self.net.rng).expect("there is the victim")].addr;
         let bytes = forge(lie, &self.cluster_name(host), &liar, (&victim_peer, &key), elsewhere, number);

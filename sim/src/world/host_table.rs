@@ -30,7 +30,7 @@ impl HostTable {
 
     /// The host that has this address now.
     pub(super) fn at(&self, addr: SocketAddr) -> Option<HostIndex> {
-        if let Some(&host) = (!self.taken.is_empty()).then(|| self.taken.get(&addr)).flatten() {
+        if let Some(&host) = self.taken.get(&addr) {
             return Some(host);
         }
         let index = index_at(addr)?;

@@ -137,16 +137,23 @@ impl World {
     }
 
     pub(super) fn note_datagram(&mut self, from: HostIndex, to: SocketAddr, bytes: &[u8]) {
-        if let Some(talks) = self.identities.talks.as_mut().filter(|_| is_private_datagram(bytes)) {
+        if let Some(talks) = self.identities.talks.as_mut()
+            && is_private_datagram(bytes)
+        {
             talks.extend(self.hosts.at(to).map(|to| (from, to)));
         }
     }
 
     /// Whether a stream from `asker` to this address gets past its handshake.
     pub(super) fn shakes_hands(&mut self, asker: HostIndex, to: SocketAddr) -> bool {
-        let Some(to) = self.hosts.at(to).filter(|_| self.identities.checks_handshakes) else { return true };
+        if !self.identities.checks_handshakes {
+            return true;
+        }
+        let Some(to) = self.hosts.at(to) else { return true };
         let is_accepted = self.accepts_certificate(asker, to) && self.accepts_certificate(to, asker);
-        if let Some(talks) = self.identities.talks.as_mut().filter(|_| is_accepted) {
+        if let Some(talks) = self.identities.talks.as_mut()
+            && is_accepted
+        {
             talks.extend([(asker, to), (to, asker)]);
         }
         is_accepted

@@ -85,7 +85,9 @@ impl InvariantChecker {
         check::one_start_per_owner(&listed)?;
         check::nothing_withdrawn_returns(&host.withdrawn, &listed)?;
         // A leaving node no longer reports events to its program.
-        if let Some(shadow) = host.event_view.as_ref().filter(|_| !host.is_leaving) {
+        if let Some(shadow) = host.event_view.as_ref()
+            && !host.is_leaving
+        {
             shadow.check_against(&node.present_members(), &listed)?;
         }
         self.check_own(host)
@@ -93,7 +95,10 @@ impl InvariantChecker {
 
     /// Checks that the node's view holds all instances that its program has registered.
     pub(super) fn check_own(&self, host: &SimulatedHost) -> Result<(), String> {
-        let Some(node) = host.node.as_ref().filter(|_| self.forged_gossip_at.is_none()) else { return Ok(()) };
+        if self.forged_gossip_at.is_some() {
+            return Ok(());
+        }
+        let Some(node) = host.node.as_ref() else { return Ok(()) };
         let own: Vec<Key> = node.own_records().into_iter().map(|(key, _)| key).collect();
         check::own_records_are_listed(host.registered.iter(), &own)
     }

@@ -26,7 +26,10 @@ impl World {
         self.prepare(index);
         let host = &self.hosts[index];
         let now = host.clock.local(self.net.now);
-        let (id, addr, epoch, name) = (host.id, host.advertised(), host.epoch, host.name.clone());
+        let id = host.id;
+        let addr = host.advertised();
+        let epoch = host.epoch;
+        let name = host.name.clone();
         let process = match &self.config.mode {
             HostSoftware::Tidings(tuning) => {
                 let mut tuning = tuning.clone();

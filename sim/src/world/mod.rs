@@ -203,7 +203,8 @@ impl World {
     /// # Errors
     /// If the node rejects the instance. Nothing is registered then.
     pub fn register(&mut self, host: HostIndex, instance: Instance) -> Result<(), InputError> {
-        let (key, instance) = (instance.id.clone(), Arc::new(instance));
+        let key = instance.id.clone();
+        let instance = Arc::new(instance);
         self.handle_change(host, Some(key.clone()), Input::Register(Arc::clone(&instance)))?;
         if self.regions.is_some() {
             let others = self.running().map(|(other, _)| other).filter(|other| *other != host).collect();
@@ -603,7 +604,8 @@ impl World {
         if me.id != host.id {
             self.identities.save_id(node);
         }
-        (self.hosts[index].id, self.hosts[index].epoch) = (me.id, me.epoch());
+        self.hosts[index].id = me.id;
+        self.hosts[index].epoch = me.epoch();
         if let Err(error @ (InputError::Bug(_) | InputError::Malformed(_))) = &result {
             // The simulated network never corrupts bytes. If they cannot be decoded, the sender has a bug.
             self.fail(index, error.to_string());

@@ -64,7 +64,9 @@ impl ReachabilityLog {
             life.until = Some(at);
         }
         for about in out {
-            if let Some((_, marks)) = self.by_subject.get_mut(about).filter(|_| self.kept < MARKS_MAX) {
+            if let Some((_, marks)) = self.by_subject.get_mut(about)
+                && self.kept < MARKS_MAX
+            {
                 self.kept += 1;
                 marks.push(ReachabilityChange { at, observer: host, is_unreachable: false, is_stop: true });
             }
@@ -223,7 +225,9 @@ impl ProcessLife {
     /// What this process thought of a member, by the `marks` of its host. The member's own process `ended` then.
     fn opinions(self, marks: &[ReachabilityChange], ended: Option<Time>, end: Time) -> Vec<HeldOpinion> {
         let until = self.until.unwrap_or(end);
-        let (mut opinions, mut from, mut is_unreachable) = (Vec::new(), self.from, false);
+        let mut opinions = Vec::new();
+        let mut from = self.from;
+        let mut is_unreachable = false;
         for mark in marks.iter().filter(|mark| !mark.is_stop && (self.from..=until).contains(&mark.at)) {
             // A process that started after the member's end has never counted it as reachable.
             if is_unreachable || ended.is_none_or(|ended| from <= ended) {
@@ -245,7 +249,9 @@ fn longest_overlap(opinions: impl Iterator<Item = HeldOpinion>) -> Duration {
         steps.entry(from).or_default()[usize::from(is_unreachable)] += 1;
         steps.entry(until).or_default()[usize::from(is_unreachable)] -= 1;
     }
-    let (mut holders, mut since, mut longest) = ([0; 2], None, Duration::ZERO);
+    let mut holders = [0; 2];
+    let mut since = None;
+    let mut longest = Duration::ZERO;
     for (at, step) in steps {
         holders = [holders[0] + step[0], holders[1] + step[1]];
         longest = longest.max(at.since(since.unwrap_or(at)));

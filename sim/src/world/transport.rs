@@ -178,7 +178,8 @@ impl Transport {
         let leaves = self.occupy(|machine| machine.send);
         let fate = self.link.fate(leaves, from, to, datagram.bytes.len(), &mut self.rng);
         self.fates.count(fate);
-        let (nonce, bytes) = (datagram.nonce, Bytes::from(datagram.bytes));
+        let nonce = datagram.nonce;
+        let bytes = Bytes::from(datagram.bytes);
         let from = hosts[from].addr;
         for delay in fate.delays() {
             self.queue.push(leaves + delay + slowness, WorldEvent::Datagram { to, from, nonce, bytes: bytes.clone() });
@@ -196,7 +197,8 @@ impl Transport {
     /// Delivers the request of a stream.
     pub(super) fn deliver_request(&mut self, token: u64, hosts: &HostTable) -> Option<HostInput> {
         let stream = self.streams.get_mut(&token)?;
-        let (asker, to) = (stream.requester, stream.to?);
+        let asker = stream.requester;
+        let to = stream.to?;
         if hosts[to].node.is_none() || !carries_streams(&self.link, asker, to, hosts) {
             return None;
         }
@@ -300,7 +302,8 @@ impl Transport {
             return Ok(());
         }
         let bytes = reply.bytes.as_deref().unwrap_or_default();
-        let (size, is_marked) = (bytes.len(), self.is_marked(bytes));
+        let size = bytes.len();
+        let is_marked = self.is_marked(bytes);
         hosts[index].traffic.marked_streams += u64::from(is_marked);
         let delay = self.send_on_stream(index, asker, size, hosts);
         self.queue.push(self.now + delay, WorldEvent::Response { stream: reply.token, bytes: reply.bytes });

@@ -48,7 +48,8 @@ impl Attempt {
     }
 
     fn probe(&mut self, now: Time, prober: &mut Prober) {
-        let (burst, wanted) = (&mut self.burst, usize::from(self.probes));
+        let burst = &mut self.burst;
+        let wanted = usize::from(self.probes);
         let id = burst.peer.id;
         let timeout = match burst.probes.len() {
             0 if self.retries_early => prober.settings.quick_timeout(),
@@ -82,13 +83,14 @@ impl Attempts {
         is_successor: bool,
         prober: &Prober,
     ) {
-        let (peer, state) = (*member.peer, member.state);
+        let peer = *member.peer;
+        let state = member.state;
         let pause_ends = (!pause.is_zero()).then(|| now + pause);
         let retries = state != MemberState::Unreachable && prober.settings.uses(DetectorMechanism::Retries);
         let most = if retries { PROBE_ATTEMPTS_MAX } else { 1 };
         let least = u8::try_from(prober.settings.probe_attempts).unwrap_or(PROBE_ATTEMPTS_MAX);
         let probes = prober.answer_ratio.probes_needed(least.min(most), most);
-        let heartbeats = Heartbeats::request(peer.id, prober).filter(|_| is_successor);
+        let heartbeats = if is_successor { Heartbeats::request(peer.id, prober) } else { None };
         let patience = prober.waves.patience(now, peer.id);
         let patient_until = (state != MemberState::Unreachable && !patience.is_zero()).then(|| now + patience);
         self.0.insert(

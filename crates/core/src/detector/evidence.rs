@@ -90,7 +90,8 @@ impl ProbeReport {
         if self.is_refused {
             return Observation::HelperRefused { by };
         }
-        let (ProbeCount { sent, answered }, control) = (self.suspect, self.requester);
+        let ProbeCount { sent, answered } = self.suspect;
+        let control = self.requester;
         Observation::HelperReported {
             by,
             sent,

@@ -657,7 +657,9 @@ impl Detector {
             self.begin_suspicion(now, burst, false, roster, rng);
         }
         // Behind a cut link, only the helpers can see how long a silence lasts.
-        if let Some(entry) = roster.get(id).filter(|_| self.suspicions.backoffs.is_reached_by_others(id)) {
+        if let Some(entry) = roster.get(id)
+            && self.suspicions.backoffs.is_reached_by_others(id)
+        {
             self.suspicions.allow_pause(id, now + self.allowed_pause(now, entry, roster));
         }
         if !is_new {
@@ -706,7 +708,9 @@ impl Detector {
     /// Begins the final check that a member is gone, on request of an operator: even if it was checked lately, and
     /// whatever the rate limit on failure traffic says.
     pub(crate) fn force_final_check(&mut self, now: Time, id: NodeId, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
-        if let Some(entry) = roster.get(id).filter(|_| !self.has_suspicion(id)) {
+        if let Some(entry) = roster.get(id)
+            && !self.has_suspicion(id)
+        {
             self.suspicions.backoffs.note_final_check(id, now + self.prober.settings.evict_after);
             self.attempts.remove(id);
             self.begin_suspicion(now, ProbeBurst::new(*entry.peer, now), true, roster, rng);

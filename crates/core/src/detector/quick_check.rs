@@ -81,7 +81,8 @@ impl QuickChecks {
         let is_well = prober.health.score() == 0 && prober.has_clean_links() && !prober.is_failure_limit_reached(now);
         let may_begin = now >= self.not_before && prober.settings.uses(DetectorMechanism::QuickCheck);
         if is_well && may_begin && self.near == Some(peer.id) {
-            let (number, next_at) = (prober.next_number(), pause_ends + prober.settings.quick_timeout());
+            let number = prober.next_number();
+            let next_at = pause_ends + prober.settings.quick_timeout();
             self.open = Some(QuickCheck {
                 peer,
                 number,
@@ -108,7 +109,8 @@ impl QuickChecks {
 
     /// Ends the present check, and allows no other for a while.
     pub(super) fn suspend(&mut self, now: Time) {
-        (self.open, self.not_before) = (None, now + SUSPENDED_FOR);
+        self.open = None;
+        self.not_before = now + SUSPENDED_FOR;
     }
 
     /// Ends the check of a member, because its state is known by now, or the case is not clear.
@@ -150,7 +152,8 @@ impl QuickChecks {
     /// Probes the silent member again, and asks the helpers to probe it. Returns `false` if they are too few.
     pub(super) fn ask(&mut self, now: Time, helpers: &[Peer], roster: &Roster, prober: &mut Prober) -> bool {
         let Some((mut check, probes)) = self.open.take().zip(probes_per_helper(helpers.len())) else { return false };
-        let (suspect, timeout) = (check.peer, prober.settings.quick_timeout());
+        let suspect = check.peer;
+        let timeout = prober.settings.quick_timeout();
         prober.add_to_history(suspect.id, Observation::Unanswered { probes: 1, timeout });
         prober.add_to_history(suspect.id, Observation::HelpersAsked { helpers: helpers.len(), is_final: false });
         prober.send_ping(now, suspect, ProbePurpose::Suspicion);

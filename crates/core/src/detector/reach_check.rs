@@ -56,7 +56,8 @@ impl ReachCheck {
         if now < self.next_at {
             return;
         }
-        (self.next_at, self.has_passed_in_step) = (now + STEP_EVERY, false);
+        self.next_at = now + STEP_EVERY;
+        self.has_passed_in_step = false;
         for peer in (0..probes_in_step(now, prober)).filter_map(|_| random_member(roster, rng)) {
             self.probes.push_back(prober.send_ping(now, peer, ProbePurpose::ReachCheck));
         }

@@ -181,7 +181,8 @@ impl RollCall {
         for peer in self.silent.iter().chain(&self.answering[..self.control_len]) {
             prober.send_unawaited_ping(*peer);
         }
-        (self.pass_at, self.passes) = (now, self.passes + 1);
+        self.pass_at = now;
+        self.passes = self.passes + 1;
     }
 
     /// A member whose successor is on the same side has noticed nothing. Those that are told tell the next ones.

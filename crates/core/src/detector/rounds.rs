@@ -44,7 +44,8 @@ impl Rounds {
 
     /// Lets the next round begin at once, and probe all suspects, because a cut seems to be over.
     pub(super) const fn probe_all_suspects(&mut self, now: Time) {
-        (self.next_at, self.probes_all_suspects) = (now, true);
+        self.next_at = now;
+        self.probes_all_suspects = true;
     }
 
     /// Lets the next round begin at once, unless that was done a moment ago. Returns whether it did.

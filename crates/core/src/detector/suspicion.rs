@@ -262,9 +262,12 @@ impl Suspicions {
             slowest_answer: Duration::ZERO,
         };
         self.open.insert(id, suspicion);
-        let known = self.backoffs.known_helper(id).filter(|_| prober.settings.uses(DetectorMechanism::KnownHelper));
-        let known = known.filter(|by| !is_final && roster.is_reachable(*by) && !self.suspects.contains(*by));
-        if let Some(by) = known {
+        let known =
+            self.backoffs.known_helper(id).filter(|by| roster.is_reachable(*by) && !self.suspects.contains(*by));
+        if let Some(by) = known
+            && !is_final
+            && prober.settings.uses(DetectorMechanism::KnownHelper)
+        {
             // If only the link between this member and the suspect is cut, the report of this one helper is enough to
             // show that.
             self.ask_helper(now, id, by, roster, prober);
@@ -454,7 +457,8 @@ impl Suspicions {
         let timeout = prober.timeout_after_loss(id);
         let again = prober.health.stretch(ASK_HELPER_AGAIN_AFTER).max(timeout * 3 / 2);
         let suspicion = self.open.get_mut(&id).expect("the caller has just looked at it");
-        let (mut late, mut lost) = (Vec::new(), 0);
+        let mut late = Vec::new();
+        let mut lost = 0;
         for (other, asked) in &mut suspicion.helpers {
             let is_late = asked.waited(now) >= again;
             // A helper probes this member as soon as it is asked, so its silence shows long before a report is due.

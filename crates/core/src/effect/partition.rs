@@ -34,10 +34,8 @@ impl fmt::Display for Partition {
             let more = if names.len() < all { ", ..." } else { "" };
             if names.is_empty() { String::new() } else { format!(" ({}{more})", names.join(", ")) }
         };
-        let (lost, kept) = (
-            names(&self.unreachable_names, self.unreachable),
-            names(&self.reachable_names, self.reachable.saturating_sub(1)),
-        );
+        let lost = names(&self.unreachable_names, self.unreachable);
+        let kept = names(&self.reachable_names, self.reachable.saturating_sub(1));
         write!(f, "{} members are unreachable{lost}, {} are not{kept}", self.unreachable, self.reachable)?;
         for (index, (zone, (lost, kept))) in self.zones.iter().enumerate() {
             write!(f, "{} {zone} {lost} of {}", if index == 0 { "; lost by zone:" } else { "," }, lost + kept)?;

@@ -117,7 +117,8 @@ impl AccessRules {
         if self.topics_of(identity).allows(topic) {
             return Ok(());
         }
-        let (action, missing) = (format!("use the topic {topic:?}"), format!("topics = [{topic:?}]"));
+        let action = format!("use the topic {topic:?}");
+        let missing = format!("topics = [{topic:?}]");
         Err(Forbidden { identity: identity.clone(), action, missing })
     }
 

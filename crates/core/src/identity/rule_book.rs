@@ -98,7 +98,8 @@ impl RuleBook {
     /// # Errors
     /// They cannot be read.
     pub fn add_saved(&mut self, signed: SignedRules) -> Result<(), RulesError> {
-        let (rules, signer) = (signed.parse()?, Certified::read(&self.cluster, &signed.attestation.chain)?);
+        let rules = signed.parse()?;
+        let signer = Certified::read(&self.cluster, &signed.attestation.chain)?;
         match self.insert(RulesVersion { signed, rules, signer }) {
             // 0.1.3 has kept such versions.
             Ok(_) | Err(RulesError::Revoked(_)) => Ok(()),
@@ -156,8 +157,8 @@ impl RuleBook {
         if !rules.has_ordered_times() {
             return Err(RulesError::InFuture);
         }
-        let (signed_at, message) =
-            (rules.signed_at_ms / 1_000, SignedRules::message_to_attest(&self.cluster, &signed.json));
+        let signed_at = rules.signed_at_ms / 1_000;
+        let message = SignedRules::message_to_attest(&self.cluster, &signed.json);
         let signer = authorities.verify_attestation(&signed.attestation, &message, signed_at)?.unexpired(signed_at)?;
         if self.access.is_operator(&signer.identity) {
             Ok(signer)
@@ -192,7 +193,8 @@ impl RuleBook {
         counting.sort_by(|one, other| {
             (&one.signed.json, &one.signer.identity).cmp(&(&other.signed.json, &other.signer.identity))
         });
-        let (mut in_force, mut reserve) = (Vec::<Arc<RulesVersion>>::new(), Vec::new());
+        let mut in_force = Vec::<Arc<RulesVersion>>::new();
+        let mut reserve = Vec::new();
         for version in &counting {
             let is_replaced = counting.iter().any(|other| other.rules.replaces(&version.rules))
                 || in_force.iter().any(|other| other.rules == version.rules);
@@ -205,14 +207,15 @@ impl RuleBook {
         reserve.sort_by_key(|version| std::cmp::Reverse(version.rules.signed_at_ms));
         reserve.extend(revoked);
         reserve.truncate(RESERVE_MAX);
-        (self.in_force, self.reserve) = (in_force, reserve);
+        self.in_force = in_force;
+        self.reserve = reserve;
         let hash = Self::hash_of(self.signed());
         if hash == self.hash {
             return Ok(false);
         }
         let rules = self.in_force.iter().fold(ClusterRules::default(), |all, one| all.merged(&one.rules));
-        (self.access, self.hash) =
-            (Arc::new(AccessRules { rules, operators: Arc::clone(&self.access.operators) }), hash);
+        self.access = Arc::new(AccessRules { rules, operators: Arc::clone(&self.access.operators) });
+        self.hash = hash;
         Ok(true)
     }
 }

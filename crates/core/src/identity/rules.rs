@@ -80,7 +80,8 @@ impl ClusterRules {
     /// The later policy holds, and the revocations of both.
     pub(super) fn merged(mut self, other: &Self) -> Self {
         if other.policy_at_ms > self.policy_at_ms {
-            (self.policy, self.policy_at_ms) = (other.policy.clone(), other.policy_at_ms);
+            self.policy = other.policy.clone();
+            self.policy_at_ms = other.policy_at_ms;
         }
         for (identity, until) in &other.revoked {
             let known = self.revoked.entry(identity.clone()).or_default();

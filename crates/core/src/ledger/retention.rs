@@ -88,7 +88,7 @@ impl dyn LedgerRole + '_ {
         }
         let gc = &mut self.ledger().gc;
         let is_last_step = slots.len() < GC_BATCH;
-        gc.scanned_up_to = slots.last().filter(|_| !is_last_step).cloned();
+        gc.scanned_up_to = if is_last_step { None } else { slots.last().cloned() };
         gc.next_step_at = now + if is_last_step { GC_PAUSE } else { GC_BATCH_EVERY };
         if is_last_step {
             self.ledger().collect_outdated_replicas();

@@ -197,7 +197,8 @@ impl Roster {
     /// was told about the member, and the time of its last message, are kept.
     pub(crate) fn insert(&mut self, peer: impl Into<Arc<Peer>>, state: MemberState, now: Time) {
         let peer = peer.into();
-        let (id, hash) = (peer.id, addr_hash(peer.addr));
+        let id = peer.id;
+        let hash = addr_hash(peer.addr);
         let entry = match self.remove(id) {
             Some(before) => before.into_generation(peer, state, now),
             None => RosterEntry::new(peer, state, now, &mut self.heard_slots),
@@ -227,7 +228,8 @@ impl Roster {
         if entry.state.is_present() {
             let state = if standing.finding.is_failure() { MemberState::Unreachable } else { MemberState::Reachable };
             if entry.state != state {
-                (entry.state, entry.since) = (state, now);
+                entry.state = state;
+                entry.since = now;
             }
         }
         self.add_to_indices(place);
@@ -363,7 +365,8 @@ impl Roster {
         // Before any member, the number of unreachable ones is the number of present ones less the number of reachable
         // ones. The wanted member is the last one with no more than `wanted` before it.
         let id_of = |at: usize| self.id_at(self.present.at(at));
-        let (mut low, mut high) = (0, self.present.len());
+        let mut low = 0;
+        let mut high = self.present.len();
         while high - low > 1 {
             let middle = usize::midpoint(low, high);
             if middle - self.reachable_ring.index_of(id_of(middle), &self.entries) <= wanted {
@@ -417,7 +420,8 @@ impl Roster {
     /// each part passes it on there.
     pub(crate) fn gossip_children_among(&self, until: u64, reads: impl Fn(&RosterEntry) -> bool) -> Vec<(NodeId, u64)> {
         let first_reader = |(child, end): (NodeId, u64)| {
-            let (begin, len) = (position(child), self.reachable_ring.len());
+            let begin = position(child);
+            let len = self.reachable_ring.len();
             let index = self.reachable_ring.index_of(child, &self.entries);
             let members = (index..index + len).map(|at| self.entries.at(self.reachable_ring.at(at % len)));
             let mut part = members.take_while(|(id, _)| position(*id).wrapping_sub(begin) < end.wrapping_sub(begin));

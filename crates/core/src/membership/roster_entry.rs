@@ -71,7 +71,9 @@ impl RosterEntry {
         };
         let is_report_outdated = self.reported.is_some() && (self.is_report_outdated || !is_same_start);
         let mut reported = self.reported;
-        if let Some(reported) = reported.as_mut().filter(|_| self.peer != peer) {
+        if let Some(reported) = reported.as_mut()
+            && self.peer != peer
+        {
             reported.earlier_peer.get_or_insert_with(|| Arc::clone(&self.peer));
         }
         let is_unreachable = state.is_present() && status.finding.is_failure();
@@ -94,7 +96,7 @@ impl RosterEntry {
 
     /// When the last message of the member arrived. Unlike [`last_heard`](Self::last_heard), it is a sign of life.
     pub(crate) fn last_message(&self) -> Option<Time> {
-        self.last_heard().filter(|_| self.was_heard.load(Ordering::Relaxed))
+        if self.was_heard.load(Ordering::Relaxed) { self.last_heard() } else { None }
     }
 
     /// Since when the member has had its status without sending a message.

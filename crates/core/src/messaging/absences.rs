@@ -117,7 +117,8 @@ impl SenderAbsences {
             };
             let may_run = matches!(standing, SenderStanding::Unreachable | SenderStanding::Down);
             if absence.notice == AbsenceNotice::Provisional && !may_run {
-                (absence.notice, absence.since) = (AbsenceNotice::Owed, now);
+                absence.notice = AbsenceNotice::Owed;
+                absence.since = now;
             }
             if absence.notice == AbsenceNotice::Owed && now.since(absence.since) >= wait {
                 absence.notice = if may_run { AbsenceNotice::Provisional } else { AbsenceNotice::Final };

@@ -157,7 +157,8 @@ impl AskedQueries {
     fn schedule(&mut self, number: u64, member: NodeId, at: Time, next_wait: Duration) {
         let Some(awaited) = self.open.get_mut(&number).and_then(|query| query.awaited.get_mut(&member)) else { return };
         self.requests.remove(&(awaited.request_at, number, member));
-        (awaited.request_at, awaited.wait) = (at, next_wait);
+        awaited.request_at = at;
+        awaited.wait = next_wait;
         self.requests.insert((at, number, member));
     }
 

@@ -169,13 +169,15 @@ impl MessageLog {
                 self.waits_since.get_or_insert(at.now);
                 return None;
             }
-            (self.position, self.has_begun) = (number - 1, true);
+            self.position = number - 1;
+            self.has_begun = true;
             return Some(LogStep::Lose);
         }
         self.has_begun = !is_before_start(age);
         self.waits_since = None;
         let (_, held) = self.waiting.pop_first()?;
-        (self.position, self.head) = (number, Some(held.clone()));
+        self.position = number;
+        self.head = Some(held.clone());
         self.kept.push_back(held.clone());
         Some(if self.has_begun && !held.sent.is_end() { LogStep::Deliver(held) } else { LogStep::Keep(held) })
     }

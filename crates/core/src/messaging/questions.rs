@@ -91,7 +91,8 @@ impl Questions {
     fn note_forgotten(&mut self, now: Time, id: QuestionId) {
         if self.forgotten.len() < QUESTIONS_MAX || self.forgotten.contains_key(&id.asker) {
             let (number, at) = self.forgotten.entry(id.asker).or_default();
-            (*number, *at) = (id.number.max(*number), now);
+            *number = id.number.max(*number);
+            *at = now;
         }
     }
 }

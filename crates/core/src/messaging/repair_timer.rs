@@ -54,7 +54,8 @@ impl RepairTimer {
     /// Notes that a message of `from` has shown a gap, or was fetched. That member may have more.
     pub(crate) fn note_source(&mut self, now: Time, from: NodeId) {
         self.ask_within(now, AFTER_GAP);
-        (self.interval, self.source) = (AFTER_GAP, Some(from));
+        self.interval = AFTER_GAP;
+        self.source = Some(from);
     }
 
     pub(crate) fn note_ahead(&mut self, now: Time, member: NodeId) {

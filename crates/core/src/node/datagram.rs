@@ -105,7 +105,9 @@ impl Node {
         self.note_gossip_for_notices(now);
         self.check_namesake(now, &sender, out);
         let mut result = Ok(());
-        let (mut has_updates, mut theirs, mut rules_hash) = (false, None, had_room_for_rules_hash(body).then_some(0));
+        let mut has_updates = false;
+        let mut theirs = None;
+        let mut rules_hash = had_room_for_rules_hash(body).then_some(0);
         for section in Sections::new(body) {
             match &section {
                 Ok(Section::StatusUpdates { .. } | Section::SignedUpdates { .. }) => has_updates = true,
@@ -180,65 +182,31 @@ impl Node {
                         self.note_backlog(now, rumor, sender.id, until);
                     }
                 }
-                Ok(())
             }
-            Section::Probe(probe) => {
-                self.on_probe(now, sender, probe, out);
-                Ok(())
-            }
-            Section::StallFigures(list) => {
-                self.detector.stalls.take_list(now, sender.id, &list, &self.roster);
-                Ok(())
-            }
-            Section::Swim(message) => {
-                self.on_swim_message(now, &sender, message, out);
-                Ok(())
-            }
-            Section::StatusUpdates { until, updates } => {
-                self.handle_updates(now, &updates, until, sender, out);
-                Ok(())
-            }
+            Section::Probe(probe) => self.on_probe(now, sender, probe, out),
+            Section::StallFigures(list) => self.detector.stalls.take_list(now, sender.id, &list, &self.roster),
+            Section::Swim(message) => self.on_swim_message(now, &sender, message, out),
+            Section::StatusUpdates { until, updates } => self.handle_updates(now, &updates, until, sender, out),
             Section::SignedUpdates { until, updates } => {
                 let updates = self.take_signatures(&updates);
                 self.handle_updates(now, &updates, until, sender, out);
-                Ok(())
             }
-            Section::Rules(_) => Ok(()),
-            Section::RulePartsWanted(wanted) => {
-                self.send_rule_parts(&sender, &wanted, out);
-                Ok(())
-            }
-            Section::RulePart(part) => {
-                self.on_rule_part(now, sender, part, out);
-                Ok(())
-            }
-            Section::Messaging(section) => {
-                self.on_messaging_section(now, &sender, section, out);
-                Ok(())
-            }
-            Section::Notice { number, records } => self.on_notice(now, sender, number, records, out),
-            Section::Receipt(number) => {
-                self.on_receipt(now, sender.id, number, out);
-                Ok(())
-            }
-            Section::Canary(canary) => {
-                self.receive_canary(now, sender, &canary);
-                Ok(())
-            }
-            Section::Fingerprints(theirs) => {
-                self.on_fingerprints(now, from, sender, theirs, out);
-                Ok(())
-            }
+            Section::Rules(_) => {}
+            Section::RulePartsWanted(wanted) => self.send_rule_parts(&sender, &wanted, out),
+            Section::RulePart(part) => self.on_rule_part(now, sender, part, out),
+            Section::Messaging(section) => self.on_messaging_section(now, &sender, section, out),
+            Section::Notice { number, records } => self.on_notice(now, sender, number, records, out)?,
+            Section::Receipt(number) => self.on_receipt(now, sender.id, number, out),
+            Section::Canary(canary) => self.receive_canary(now, sender, &canary),
+            Section::Fingerprints(theirs) => self.on_fingerprints(now, from, sender, theirs, out),
             Section::Hello(_)
             | Section::Members(_)
             | Section::Refusal(_)
             | Section::Quote(_)
             | Section::Signature(_)
-            | Section::Unknown(_) => {
-                self.counters.unknown_sections += 1;
-                Ok(())
-            }
+            | Section::Unknown(_) => self.counters.unknown_sections += 1,
         }
+        Ok(())
     }
 
     fn on_fingerprints(&mut self, now: Time, from: SocketAddr, sender: Peer, theirs: Fingerprints, out: &mut Outbox) {
@@ -306,7 +274,8 @@ impl Node {
             return Err(InputError::NotAccepted("too many hellos"));
         }
         if header.sender == self.config.id && !header.is_from(&self.peer()) {
-            let (rival, me) = (Peer { addr: from, ..hello.peer(header) }, self.peer());
+            let rival = Peer { addr: from, ..hello.peer(header) };
+            let me = self.peer();
             if (rival.epoch(), rival.nonce) > (me.epoch(), me.nonce) {
                 // The Hello may be a recording of an old one. So this member sends a Hello to the address, because only
                 // a live process answers.
@@ -366,7 +335,10 @@ impl Node {
             _ => None,
         });
         self.on_member_answer(now, peer, from, &others.unwrap_or_default(), out);
-        if let Some(rtt) = rtt.filter(|_| peer.addr == from && self.is_present(&peer)) {
+        if let Some(rtt) = rtt
+            && peer.addr == from
+            && self.is_present(&peer)
+        {
             self.detector.note_hello_rtt(now, peer.id, rtt);
         }
         Ok(())
@@ -440,7 +412,8 @@ impl Node {
         if count == 0 || all == 0 {
             return Vec::new();
         }
-        let (first, looked_at) = (self.rng.random_range(0..all), all.min(4 * count));
+        let first = self.rng.random_range(0..all);
+        let looked_at = all.min(4 * count);
         let drawn = (0..looked_at).filter_map(|nth| self.roster.nth_reachable((first + nth * all / looked_at) % all));
         let entries = drawn.filter_map(|id| self.roster.get(id));
         let settled = entries.filter(|entry| now.since(entry.since) >= SETTLED_AFTER);

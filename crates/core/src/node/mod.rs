@@ -188,59 +188,42 @@ impl Node {
         {
             self.begin_with_tags(tags.clone());
         }
-        self.as_one_input(now, output, |node, now, out| match input {
-            Input::Wake => {
-                node.handle_timers(now, out);
-                Ok(())
-            }
-            Input::Datagram { from, bytes } => node.on_datagram(now, from, bytes, out),
-            Input::PortClosed(_) | Input::Doubt(_) if node.has_left => Err(InputError::HasLeft),
-            Input::PortClosed(addr) => {
-                node.on_port_closed(now, addr, out);
-                Ok(())
-            }
-            Input::Doubt(id) => {
-                node.detector.doubt(now, id, &node.roster);
-                Ok(())
-            }
-            Input::HostAnswered(id) => {
-                node.detector.on_host_answered(id);
-                Ok(())
-            }
-            Input::Request { from, token, bytes } => node.on_request(now, from, token, &bytes, out),
-            Input::Response { token, result } => node.on_response(now, token, result, out),
-            Input::Register(instance) => node.register(now, &instance, out),
-            Input::Withdraw(key) => node.withdraw(now, &key, out),
+        self.as_one_input(now, output, |node, now, out| node.on_input(now, input, out))
+    }
+
+    fn on_input(&mut self, now: Time, input: Input<'_>, out: &mut Outbox) -> Result<(), InputError> {
+        match input {
+            Input::Wake => self.handle_timers(now, out),
+            Input::Datagram { from, bytes } => self.on_datagram(now, from, bytes, out)?,
+            Input::PortClosed(_) | Input::Doubt(_) if self.has_left => return Err(InputError::HasLeft),
+            Input::PortClosed(addr) => self.on_port_closed(now, addr, out),
+            Input::Doubt(id) => self.detector.doubt(now, id, &self.roster),
+            Input::HostAnswered(id) => self.detector.on_host_answered(id),
+            Input::Request { from, token, bytes } => self.on_request(now, from, token, &bytes, out)?,
+            Input::Response { token, result } => self.on_response(now, token, result, out)?,
+            Input::Register(instance) => self.register(now, &instance, out)?,
+            Input::Withdraw(key) => self.withdraw(now, &key, out)?,
             Input::Seeds { addrs, are_all } => {
-                node.config.must_join = !are_all;
-                node.contacts.set_seeds(addrs, now);
-                Ok(())
+                self.config.must_join = !are_all;
+                self.contacts.set_seeds(addrs, now);
             }
-            Input::ChangeAddress(addr) => node.change_address(now, addr, out),
-            Input::Forget(id) => node.forget(now, id, out),
-            Input::ForceForget(id) => node.force_forget(now, id, out),
-            Input::Survey => node.begin_survey(now, out),
-            Input::Canary => node.send_canary(now),
-            Input::StartAlone => {
-                node.start_alone(out);
-                Ok(())
-            }
-            Input::Drain(within) => node.drain(now, within, out),
-            Input::Leave => {
-                node.begin_leaving(now, out);
-                Ok(())
-            }
-            Input::Messaging(input) => node.on_messaging_input(now, *input, out),
-            Input::Confirm(key, within) => node.send_until_confirmed(now, key, within, out),
-            Input::SetTags(tags) => node.set_tags(now, tags, out),
-            Input::SetRestart(phase) => node.set_restart(now, phase, out),
-            Input::State(statement) => node.state(now, &statement, out),
-            Input::Identity(input) => {
-                node.on_identity_input(now, *input);
-                Ok(())
-            }
-            Input::Measure(members, lasts) => node.begin_measurement(now, &members, lasts),
-        })
+            Input::ChangeAddress(addr) => self.change_address(now, addr, out)?,
+            Input::Forget(id) => self.forget(now, id, out)?,
+            Input::ForceForget(id) => self.force_forget(now, id, out)?,
+            Input::Survey => self.begin_survey(now, out)?,
+            Input::Canary => self.send_canary(now)?,
+            Input::StartAlone => self.start_alone(out),
+            Input::Drain(within) => self.drain(now, within, out)?,
+            Input::Leave => self.begin_leaving(now, out),
+            Input::Messaging(input) => self.on_messaging_input(now, *input, out)?,
+            Input::Confirm(key, within) => self.send_until_confirmed(now, key, within, out)?,
+            Input::SetTags(tags) => self.set_tags(now, tags, out)?,
+            Input::SetRestart(phase) => self.set_restart(now, phase, out)?,
+            Input::State(statement) => self.state(now, &statement, out)?,
+            Input::Identity(input) => self.on_identity_input(now, *input),
+            Input::Measure(members, lasts) => self.begin_measurement(now, &members, lasts)?,
+        }
+        Ok(())
     }
 
     /// Does what comes before and after each input, around `handle`.

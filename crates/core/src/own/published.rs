@@ -37,7 +37,8 @@ pub(super) struct MemberCondition {
 
 impl MemberCondition {
     pub(super) fn new(me: &Peer, view: ViewReader) -> Self {
-        let (health, runtime) = (InstanceHealth::default(), RuntimeProgress::Running);
+        let health = InstanceHealth::default();
+        let runtime = RuntimeProgress::Running;
         Self { id: me.id, address: me.addr.ip(), view, maintenance: None, health, runtime }
     }
 }
@@ -88,7 +89,7 @@ fn status(own: &OwnInstance, member: &MemberCondition) -> InstanceStatus {
     if own.changes.is_draining || *stated == InstanceStatus::Draining {
         return InstanceStatus::Draining;
     }
-    let of_member = member.maintenance.as_ref().filter(|_| own.depends_on_member());
+    let of_member = if own.depends_on_member() { member.maintenance.as_ref() } else { None };
     if let Some(maintenance) =
         own.changes.maintenance.as_ref().or(of_member).or(own.health.inherited_maintenance.as_ref())
     {

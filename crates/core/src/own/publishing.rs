@@ -89,7 +89,8 @@ impl OwnInstances {
         &mut self,
         results: &mut dyn Iterator<Item = Result<(), InputError>>,
     ) -> Vec<(Key, InputError)> {
-        let (now, overtaken) = (self.clock.now, std::mem::take(&mut self.publishing.overtaken));
+        let now = self.clock.now;
+        let overtaken = std::mem::take(&mut self.publishing.overtaken);
         let mut refusals = Vec::new();
         for ((id, record), result) in std::mem::take(&mut self.publishing.in_flight).into_iter().zip(results) {
             if self.publishing.queue.waits_after(now, &result) {

@@ -120,10 +120,12 @@ impl AntiEntropy {
         theirs: (u64, u64),
         ours: (u64, u64),
     ) -> Option<AntiEntropyStep> {
-        let (is_equal, latest) = (theirs == ours, [theirs, ours]);
+        let is_equal = theirs == ours;
+        let latest = [theirs, ours];
         self.futile.retain(|_, backoff| now.since(backoff.until) < PARTNER_BACKOFF_KEPT);
         if is_equal {
-            (self.agreed, self.equal_at) = (now, Some(now));
+            self.agreed = now;
+            self.equal_at = Some(now);
             self.futile.remove(&with);
             // A member that still differs from many others must not try each of them at the full rate.
             self.pause = self.pause.min(PAUSE_MIN * self.futile.len().max(1) as u32);
@@ -277,7 +279,8 @@ pub(crate) fn plan_exchange(
             continue;
         }
         let is_ahead = |a: &OwnerDigest, b: &OwnerDigest| a.watermark > b.watermark || a.highest > b.highest;
-        let (they_lead, we_lead) = (is_ahead(digest, &ours), is_ahead(&ours, digest));
+        let they_lead = is_ahead(digest, &ours);
+        let we_lead = is_ahead(&ours, digest);
         if they_lead {
             exchange.want.push(DeltaRequest { id, epoch, since: ours.watermark, whole: false });
         }

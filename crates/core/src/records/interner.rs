@@ -77,7 +77,9 @@ impl Interner {
 
     /// Replaces the records of the owner `id` by an equal set that other nodes hold, if there is one.
     pub(super) fn intern_owner(&mut self, id: NodeId, owned: &mut Arc<OwnerRecords>) {
-        if let Some(kinds) = self.0.as_mut().filter(|_| owned.is_worth_sharing()) {
+        if let Some(kinds) = self.0.as_mut()
+            && owned.is_worth_sharing()
+        {
             let hash = id.0 ^ owned.totals().sum ^ u64::from(owned.is_counted);
             *owned = kinds.owners.find_or_add(hash, |held| held.is_same_as(owned), || Arc::clone(owned));
         }

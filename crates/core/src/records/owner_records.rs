@@ -221,7 +221,8 @@ impl OwnerRecords {
     /// Deletes tombstones that are older than `kept`. Returns the time of the oldest one that is left.
     pub(super) fn forget_tombstones(&mut self, now: Time, kept: Duration) -> Option<Time> {
         let mut oldest: Option<Time> = None;
-        let (floor, watermark) = (&mut self.floor, self.versions.watermark());
+        let floor = &mut self.floor;
+        let watermark = self.versions.watermark();
         self.entries.retain(|held| match held.body {
             _ if held.proves_set(watermark) => true,
             StoredBody::Gone { since } if now.since(since) > kept => {
@@ -306,7 +307,8 @@ impl OwnerRecords {
                 StoredBody::Gone { .. } => RecordBody::Gone,
             };
             let needs_proof = !is_bulk || held.proves_set(self.watermark()) || held.key.introduces_owner();
-            let (key, proof) = (held.key.clone(), if needs_proof { held.proof().clone() } else { Proof::default() });
+            let key = held.key.clone();
+            let proof = if needs_proof { held.proof().clone() } else { Proof::default() };
             let record = Record { owner, key, version: held.version, superseded: held.superseded(), body, proof };
             bytes += record_bytes(&record);
             if bytes > bytes_max && !delta.records.is_empty() {

@@ -154,7 +154,7 @@ impl StoredRecord {
 
     /// The instance in this record; `None` for any other record, also for an import.
     pub(crate) fn instance(self: &Arc<Self>) -> Option<PackedInstance> {
-        self.health().filter(|_| !self.key.is_of_source()).map(|_| PackedInstance(Arc::clone(self)))
+        (self.health().is_some() && !self.key.is_of_source()).then(|| PackedInstance(Arc::clone(self)))
     }
 
     /// The import in this record, under its own id, and the id of its stand-in. Both are the same at every importer.

@@ -243,7 +243,8 @@ impl RecordTable {
             return;
         }
         owned.is_counted = is_counted;
-        let (none, totals) = (LiveTotals::default(), owned.totals());
+        let none = LiveTotals::default();
+        let totals = owned.totals();
         let (before, after) = if is_counted { (none, totals) } else { (totals, none) };
         self.replace_totals(id, before, after);
     }

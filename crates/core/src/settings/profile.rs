@@ -141,7 +141,10 @@ impl Profile {
             most: SettingValue::Span(PROBE_INTERVAL_MAX).to_string(),
             found: SettingValue::Span(within).to_string(),
         };
-        let tries = tries.filter(|_| within <= PROBE_INTERVAL_MAX).ok_or_else(out_of_reach)?;
+        if within > PROBE_INTERVAL_MAX {
+            return Err(out_of_reach());
+        }
+        let tries = tries.ok_or_else(out_of_reach)?;
         let observe_every = Duration::from_millis((within - rest(tries)).as_millis() as u64);
         Ok(with(observe_every, answer_within, tries))
     }

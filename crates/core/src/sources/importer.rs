@@ -109,7 +109,9 @@ impl Importer {
         match event {
             SourceEvent::Snapshot(all) => {
                 self.counts.snapshots += 1;
-                (self.failure, self.full, self.heard_at) = (None, None, Some(unix_ms));
+                self.failure = None;
+                self.full = None;
+                self.heard_at = Some(unix_ms);
                 self.rejected_parts.clear();
                 self.rejected_imports.clear();
                 self.replace(now, self.imports.keys().cloned().collect(), all);
@@ -203,7 +205,7 @@ impl Importer {
             Some(_) if failure.is_some() => SourceLink::Reconnecting,
             Some(_) => SourceLink::Live,
         };
-        let failure = failure.filter(|_| link != SourceLink::Reconnecting).map(|(_, why)| why);
+        let failure = if link == SourceLink::Reconnecting { None } else { failure.map(|(_, why)| why) };
         let rejection = self.rejected_imports.values().chain(self.rejected_parts.values()).next();
         let problem = failure.or(rejection).cloned().unwrap_or_default();
         SourceState { source: Arc::clone(&self.source), kind: self.kind, link, problem }
@@ -276,7 +278,9 @@ impl Importer {
     fn reject_part(&mut self, part: String, entries: &[String]) {
         self.counts.rejected += entries.len() as u64;
         self.rejected_parts.remove(&part);
-        if let Some(first) = entries.first().filter(|_| self.rejected_parts.len() < IMPORTS_MAX) {
+        if let Some(first) = entries.first()
+            && self.rejected_parts.len() < IMPORTS_MAX
+        {
             self.rejected_parts.insert(part, one_line(&format!("left out {first}")));
         }
     }

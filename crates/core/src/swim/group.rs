@@ -22,7 +22,8 @@ pub(super) fn others(roster: &Roster) -> Vec<SwimId> {
     let mut part = 0..=u64::MAX;
     while part.start() < part.end() {
         let middle = u64::midpoint(*part.start(), *part.end());
-        let (lower, upper) = (*part.start()..=middle, middle + 1..=*part.end());
+        let lower = *part.start()..=middle;
+        let upper = middle + 1..=*part.end();
         if !is_large_enough(&lower) || !is_large_enough(&upper) {
             break;
         }

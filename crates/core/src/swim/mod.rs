@@ -235,7 +235,8 @@ impl Swim {
         }
         for member in in_doubt().filter(|member| due.contains(&member.id().id)) {
             // foca does not tell its own incarnation. The lowest one replaces nothing at the receiver.
-            let (sender, updates) = (*self.foca.identity(), vec![member.clone()]);
+            let sender = *self.foca.identity();
+            let updates = vec![member.clone()];
             let ping = SwimMessage { sender, incarnation: 0, kind: Message::Ping(0), updates };
             self.runtime.messages.push((member.id().id, ping));
         }

@@ -75,9 +75,9 @@ impl ServicePart {
         self.packed.put(offered.clone());
         let lists = self.unpacked.as_mut()?;
         let is_same_record = before.is_some_and(|before| before.instance.is_same(&offered.instance));
-        let unpacked = match decoded.filter(|_| is_same_record) {
-            Some(decoded) => offered.with_instance(decoded.instance),
-            None => offered.unpack(),
+        let unpacked = match decoded {
+            Some(decoded) if is_same_record => offered.with_instance(decoded.instance),
+            _ => offered.unpack(),
         };
         lists.put(unpacked.clone());
         Some(unpacked)

@@ -297,7 +297,8 @@ impl ViewReader {
         if *self.scope.lookup_region() != LookupRegion::Failover || self.failover_order().is_empty() {
             return Vec::new();
         }
-        let (mut abroad, sources) = (self.failover_order().to_vec(), self.sources());
+        let mut abroad = self.failover_order().to_vec();
+        let sources = self.sources();
         abroad.sort_by_key(|name| sources.iter().any(|one| one.name == *name && one.stale_since.is_some()));
         let regions = [LookupRegion::Home].into_iter().chain(abroad.into_iter().map(LookupRegion::Named));
         regions.map(|region| self.scoped(self.scope.clone().in_region(region))).collect()

@@ -71,7 +71,9 @@ pub fn forge(
     let forged = match lie {
         0 | 1 => {
             let turn = (number % 50) as u32 * 2 + 1;
-            let (subject, generation, by) = (victim.id, victim.generation, NodeId(number));
+            let subject = victim.id;
+            let generation = victim.generation;
+            let by = NodeId(number);
             let finding = if lie == 0 { Finding::Silent } else { Finding::Down };
             let update = StatusUpdate { subject, generation, turn, finding, by, witnesses: 9 };
             builder.status_updates(number, [&update]).expect("one fits");

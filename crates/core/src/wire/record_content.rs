@@ -317,7 +317,10 @@ pub(crate) fn has_same_known_fields(one: &[u8], other: &[u8]) -> bool {
 /// Checks an instance as [`decode_content`] does, but leaves out its tags and its user's metadata, which are most of
 /// the work. `None` for invalid content, and for any other kind.
 pub(crate) fn decode_outline(key: &Key, content: &[u8]) -> Option<Instance> {
-    let rest = content.strip_prefix(&[KIND_INSTANCE]).filter(|_| !key.is_member())?;
+    if key.is_member() {
+        return None;
+    }
+    let rest = content.strip_prefix(&[KIND_INSTANCE])?;
     decode_instance_parts(key, rest, false).ok()
 }
 

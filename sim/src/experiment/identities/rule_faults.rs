@@ -94,7 +94,8 @@ impl<'a> Trial<'a> {
             (0..nodes).map(|host| if host == 0 { None } else { *kinds.choose(world.rng()).expect("there are some") });
         let faults = faults.collect();
         let new = world.rng().random_bool(0.5).then(|| SimulatedAuthority::named("new", CLUSTER));
-        let (old, applied) = (SimulatedAuthority::of(CLUSTER), Vec::new());
+        let old = SimulatedAuthority::of(CLUSTER);
+        let applied = Vec::new();
         let mut trial = Self { world, faults, old, new, is_old_dropped: false, applied, began_s: 0 };
         for host in 0..nodes {
             trial.world.give_certificate(host, trial.old.issue(&identity_of(host), ALWAYS));
@@ -129,7 +130,8 @@ impl<'a> Trial<'a> {
 
     /// The files that the issuer gives a host now.
     fn files_of(&self, host: HostIndex, issuer: &SimulatedAuthority) -> IssuedCertificate {
-        let (identity, brief) = (identity_of(host), self.began_s..self.began_s + 5);
+        let identity = identity_of(host);
+        let brief = self.began_s..self.began_s + 5;
         let certificate = match self.faults.get(host) {
             Some(HostFault::CertificateExpires) => issuer.issue(&identity, brief),
             Some(HostFault::IntermediateExpires) => {
@@ -204,7 +206,8 @@ impl<'a> Trial<'a> {
 
     /// Does what the operator's commands do. The agent on `door` may refuse the rules.
     fn change_rules(&mut self, door: HostIndex, operator: &'static str, change: impl FnOnce(&mut ClusterRules, u64)) {
-        let (mut rules, now_ms) = (self.rules_at(door).clone(), self.true_ms());
+        let mut rules = self.rules_at(door).clone();
+        let now_ms = self.true_ms();
         change(&mut rules, now_ms);
         rules.signed_at_ms = now_ms;
         let is_new = !self.applied.is_empty() && (self.is_old_dropped || self.world.rng().random());
@@ -225,7 +228,8 @@ impl<'a> Trial<'a> {
             self.applied.iter().filter(|one| !is_ann_revoked || one.operator != ann.as_str())
         {
             if rules.policy_at_ms > all.policy_at_ms {
-                (all.policy, all.policy_at_ms) = (rules.policy.clone(), rules.policy_at_ms);
+                all.policy = rules.policy.clone();
+                all.policy_at_ms = rules.policy_at_ms;
             }
             for (identity, until) in &rules.revoked {
                 all.revoked.entry(identity.clone()).and_modify(|known| *known = *until.max(known)).or_insert(*until);
@@ -256,7 +260,8 @@ impl<'a> Trial<'a> {
         for host in self.members().into_iter().filter(|host| *self.rules_at(*host) != expected) {
             let reports = self.node(host).identity_figures().is_some_and(|figures| figures.refused_rules.is_some());
             if !reports || self.can_verify_all(host) {
-                let (fault, has) = (self.faults[host], self.rules_at(host));
+                let fault = self.faults[host];
+                let has = self.rules_at(host);
                 return Err(format!(
                     "host {host} ({fault:?}; reports it: {reports}) has {has:?}, and not {expected:?}"
                 ));

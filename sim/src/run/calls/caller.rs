@@ -133,7 +133,10 @@ impl CallingMember {
 
     /// Notes how soon the view followed the last change of a route, or with `None` that it never did.
     fn note_reaction(&self, route: CallRoute, after: Option<Duration>, totals: &mut CallTotals) {
-        let Some(fault) = route.fault.filter(|_| route.is_view_behind) else { return };
+        if !route.is_view_behind {
+            return;
+        }
+        let Some(fault) = route.fault else { return };
         if route.works {
             totals.add_healing(fault, after);
         } else if !self.is_isolated {

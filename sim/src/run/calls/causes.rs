@@ -46,7 +46,7 @@ impl OutageCauses {
     /// Empty if the call succeeds.
     pub(super) fn of_call(&self, caller: HostIndex, callee: HostIndex, world: &World) -> Vec<OutageCause> {
         let of_link = self.links.get(&(caller.min(callee), caller.max(callee))).copied();
-        let of_caller = self.hosts[caller].filter(|_| world.ground_truth().is_blocked(caller));
+        let of_caller = if world.ground_truth().is_blocked(caller) { self.hosts[caller] } else { None };
         [self.hosts[callee], of_link, of_caller].into_iter().flatten().collect()
     }
 }

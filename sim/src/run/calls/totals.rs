@@ -112,7 +112,7 @@ impl ReactionTimes {
 
     /// The time by which all had followed. `None` if some never did.
     fn of_all(&self) -> Option<Duration> {
-        self.slowest.filter(|_| self.missed == 0)
+        if self.missed == 0 { self.slowest } else { None }
     }
 
     fn missed_share(&self) -> Option<f64> {

@@ -69,8 +69,10 @@ impl DeliveryModel {
         message: &Message,
         figures: &mut MessagingFigures,
     ) -> Result<(), String> {
-        let (sender, number) = ((message.sender.id, message.sender.start), message.number as usize);
-        let (name, is_own) = (&message.sender.name, sender == (me.id, me.nonce));
+        let sender = (message.sender.id, message.sender.start);
+        let number = message.number as usize;
+        let name = &message.sender.name;
+        let is_own = sender == (me.id, me.nonce);
         let published = self.published.entry(sender).or_default();
         published.extend(is_own.then(|| (now, message.data.clone())));
         let Some((at, _)) = published.get(number - 1).filter(|(_, data)| *data == message.data) else {

@@ -90,7 +90,10 @@ pub(super) struct MessagingPrograms {
 
 impl Default for MessagingLoad {
     fn default() -> Self {
-        let (values_per_s, messages_per_s, queries_per_s, bytes) = (0.0, 0.0, 0.0, Size(200));
+        let values_per_s = 0.0;
+        let messages_per_s = 0.0;
+        let queries_per_s = 0.0;
+        let bytes = Size(200);
         Self {
             values_per_s,
             value_bytes: bytes,
@@ -132,7 +135,8 @@ impl World {
     /// Lets the program on `host` act, unless its release has no messages.
     pub(crate) fn act_messaging(&mut self, host: HostIndex, action: MessagingAction) {
         let Some(input) = self.messaging_input(host, action) else { return };
-        let (now, local) = (self.net.now, self.read_clocks(host).now);
+        let now = self.net.now;
+        let local = self.read_clocks(host).now;
         let (Some(programs), Some(Process::Tidings(node))) = (&mut self.messaging, &self.hosts[host].node) else {
             return;
         };
@@ -210,7 +214,9 @@ impl World {
         let (Some(programs), Some(Process::Tidings(node))) = (&mut self.messaging, &mut self.hosts[host].node) else {
             return Vec::new();
         };
-        let (now, me, mut replies) = (self.net.now, node.peer(), Vec::new());
+        let now = self.net.now;
+        let me = node.peer();
+        let mut replies = Vec::new();
         programs.deliveries.note_members(now, node, events);
         programs.of_wire_3.extend((node.wire_range().1 == WIRE_WITH_MESSAGING).then_some(host));
         let MessagingPrograms { deliveries, notices, queries, figures, load, .. } = &mut **programs;
@@ -232,7 +238,8 @@ impl World {
             }
             MessagingEvent::Answer(answer) => queries.note_answer(now, &answer, load.answer_bytes, figures),
         });
-        let (bounds, kept) = (programs.retention, node.kept_message_bytes());
+        let bounds = programs.retention;
+        let kept = node.kept_message_bytes();
         if let Err(what) = checked.and_then(|()| check_kept_bytes(kept, bounds, self.hosts.len())) {
             self.fail(host, what);
         }
@@ -240,12 +247,17 @@ impl World {
     }
 
     fn messaging_input(&mut self, host: HostIndex, action: MessagingAction) -> Option<MessagingInput> {
-        let node = self.hosts[host].node.as_ref()?.as_tidings().filter(|_| self.reads_messages(host))?;
+        if !self.reads_messages(host) {
+            return None;
+        }
+        let node = self.hosts[host].node.as_ref()?.as_tidings()?;
         // A program gets its member only after the first input.
         node.own_records().first()?;
         let programs = self.messaging.as_mut()?;
         programs.serial += 1;
-        let (serial, load, topic) = (programs.serial, programs.load, SIMULATED_TOPIC.into());
+        let serial = programs.serial;
+        let load = programs.load;
+        let topic = SIMULATED_TOPIC.into();
         Some(match action {
             MessagingAction::ChangeValue => {
                 let key = format!("key-{}", self.net.rng.random_range(0..KEYS)).into();

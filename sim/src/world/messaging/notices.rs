@@ -99,7 +99,10 @@ impl World {
     /// The subscribers that run freely, each with a known publisher from which no path leads to it; and their hosts.
     fn cut_subscriptions(&self) -> BTreeMap<(u64, u64), (HostIndex, HostIndex)> {
         let mut cut = BTreeMap::new();
-        let Some(programs) = self.messaging.as_ref().filter(|_| self.net.link.loss() == 0.0) else { return cut };
+        if self.net.link.loss() > 0.0 {
+            return cut;
+        }
+        let Some(programs) = self.messaging.as_ref() else { return cut };
         let readers = self.readers();
         let is_ready = |host| {
             self.node(host).and_then(Process::as_tidings).is_some_and(|node| node.is_ready() && !node.has_left())

@@ -117,7 +117,8 @@ impl AnswerLog {
     ) -> Result<(), String> {
         let at_home = at_home.iter().map(|service| (LookupRegion::Home, Arc::clone(service)));
         for (region, service) in at_home.chain(abroad) {
-            let (answers, name) = (self.answers.entry(host).or_default(), service.name());
+            let answers = self.answers.entry(host).or_default();
+            let name = service.name();
             let before = answers.services.insert((region.clone(), Arc::clone(name)), Arc::clone(&service));
             let is_first = before.is_none();
             let before = before.unwrap_or_else(|| Arc::new(Service::empty(name)));

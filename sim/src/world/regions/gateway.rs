@@ -88,7 +88,10 @@ impl Transport {
 impl World {
     /// Lets the new process on `host` import all other regions, if it is a gateway.
     pub(in crate::world) fn start_gateway(&mut self, host: HostIndex) {
-        let Some(regions) = self.regions.as_ref().filter(|_| self.is_gateway(host)) else { return };
+        if !self.is_gateway(host) {
+            return;
+        }
+        let Some(regions) = self.regions.as_ref() else { return };
         self.gateways.started_at.insert(host, self.net.now);
         for (region, name) in regions.names.iter().enumerate().filter(|(region, _)| *region != self.layout.of(host)) {
             let link = RegionLink {
@@ -168,7 +171,8 @@ impl World {
     }
 
     fn read_payload(&mut self, connection: TcpConnectionId, payload: TcpPayload) {
-        let (client, region) = (connection.client, self.layout.of(connection.server));
+        let client = connection.client;
+        let region = self.layout.of(connection.server);
         match payload {
             _ if payload.is_request() => self.begin_export(connection),
             _ if payload.is_for_server() && self.node(connection.server).is_none() => {

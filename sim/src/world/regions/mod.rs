@@ -75,7 +75,10 @@ impl World {
 
     /// Takes note of a new publication of the view on `host`. `at_home` are the local services that it has changed.
     pub(super) fn handle_publication(&mut self, host: HostIndex, at_home: &[Arc<Service>]) {
-        let Some(view) = self.hosts[host].view.as_mut().filter(|_| self.regions.is_some()) else { return };
+        if self.regions.is_none() {
+            return;
+        }
+        let Some(view) = self.hosts[host].view.as_mut() else { return };
         let abroad = view.take_published_abroad();
         self.invariants.log_view_change();
         if let Err(what) = self.answers.log_publication(self.net.now, host, at_home, abroad) {

@@ -127,7 +127,8 @@ impl TcpConnections {
             _ => net.link.typical_round_trip(connection.client, connection.server) + RETRANSMIT_AFTER_MIN,
         };
         let bytes = payload.bytes();
-        let (packet_bytes, missing_packets) = (bytes.min(DATAGRAM_BYTES_MAX), link::packets(bytes));
+        let packet_bytes = bytes.min(DATAGRAM_BYTES_MAX);
+        let missing_packets = link::packets(bytes);
         Some(Box::new(TcpSegment { connection, sequence, payload, packet_bytes, missing_packets, timeout }))
     }
 
@@ -177,7 +178,9 @@ impl TcpConnections {
         net.fates.count(fate);
         let slowness = hosts[from].slowness + hosts[to].slowness + net.link.extra_delay(from, to);
         net.fates.slowed += u64::from(!slowness.is_zero());
-        Some(fate.delays().next()? + slowness).filter(|_| !net.rng.random_bool(self.loss))
+        let delay = fate.delays().next()? + slowness;
+        let is_lost = net.rng.random_bool(self.loss);
+        (!is_lost).then_some(delay)
     }
 }
 

@@ -113,7 +113,8 @@ impl World {
         let registered = self.registered_in_regions();
         let mut seen = BTreeSet::new();
         for one in shown {
-            let (id, serial) = (&one.instance.id, followed_serial(&one.instance));
+            let id = &one.instance.id;
+            let serial = followed_serial(&one.instance);
             let flaws = [
                 (!seen.insert(id), "is listed twice"),
                 (is_stale(one), "is marked as stale"),

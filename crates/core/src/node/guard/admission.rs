@@ -33,7 +33,8 @@ type Refusal = (IdentityCheck, String);
 
 impl Guard {
     fn certify(&self, now: Time, said: &CredentialRecord, provenance: Provenance) -> Result<Certified, Refusal> {
-        let (message, unix_s) = (said.keys.message_to_attest(self.authorities.cluster()), self.unix_s(now));
+        let message = said.keys.message_to_attest(self.authorities.cluster());
+        let unix_s = self.unix_s(now);
         let certified = match self.authorities.verify_attestation(&said.attestation, &message, unix_s) {
             _ if !self.makes(IdentityCheck::Certificate) => self.authorities.read_unverified(&said.attestation.chain),
             Ok(certified) if provenance == Provenance::Hearsay => certified.unexpired(unix_s),
@@ -54,7 +55,8 @@ impl Guard {
         provenance: Provenance,
     ) -> Result<Credential, Refusal> {
         let certified = self.certify(now, said, provenance)?;
-        let (id, identity) = (record.owner.id, &certified.identity);
+        let id = record.owner.id;
+        let identity = &certified.identity;
         let is_taken = self.credentials.any(id).is_some_and(|known| known.certified.identity != *identity);
         if self.makes(IdentityCheck::MemberId) && (is_taken || identity.member_id(said.id_salt) != id) {
             return Err((IdentityCheck::MemberId, format!("this id does not belong to {identity}")));
@@ -156,7 +158,8 @@ impl Node {
 
     fn admit(&mut self, credential: Credential, out: &Outbox) -> Result<(), Refusal> {
         let Some(guard) = &mut self.guard else { return Ok(()) };
-        let (owner, identity) = (credential.record.owner, &credential.certified.identity);
+        let owner = credential.record.owner;
+        let identity = &credential.certified.identity;
         let needs_room = guard.credentials.any(owner.id).is_none() && guard.makes(IdentityCheck::Quota);
         if needs_room && !guard.credentials.make_room(identity, |id| self.roster.get(id).is_some()) {
             let why = format!("{identity} has {MEMBERS_PER_IDENTITY_MAX} members already; use several identities");

@@ -105,7 +105,8 @@ impl Node {
             return;
         }
         let others = self.roster.present().filter(|entry| entry.is_alive()).map(|entry| entry.peer.id);
-        let (mut offending, mut found_clean) = (0, BTreeMap::new());
+        let mut offending = 0;
+        let mut found_clean = BTreeMap::new();
         for id in others.chain([self.config.id]).collect::<Vec<_>>() {
             match self.audit_member(id) {
                 Ok(state) => drop(found_clean.insert(id, state)),
@@ -117,7 +118,8 @@ impl Node {
             }
         }
         if let Some(guard) = &mut self.guard {
-            (guard.audit.figures.offending_members, guard.audit.found_clean) = (Some(offending), found_clean);
+            guard.audit.figures.offending_members = Some(offending);
+            guard.audit.found_clean = found_clean;
         }
     }
 

@@ -73,7 +73,9 @@ impl Node {
             *claim = fresh;
         }
         let is_in_time = now.since(claim.at) < PROOF_WITHIN;
-        let (subject, generation, by) = (suspect.id, suspect.generation, self.config.id);
+        let subject = suspect.id;
+        let generation = suspect.generation;
+        let by = self.config.id;
         let report =
             StatusUpdate { subject, generation, turn: incarnation | 1, finding: Finding::Silent, by, witnesses: 0 };
         self.send_updates(helper, 0, &[report], out);

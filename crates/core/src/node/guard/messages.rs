@@ -43,7 +43,7 @@ impl Node {
 
     /// The identity of a member, if this one takes nothing from it without proof.
     pub(in crate::node) fn proven_identity(&self, id: NodeId) -> Option<Arc<str>> {
-        self.certificate_of(id).filter(|_| self.is_strict()).map(|certified| certified.identity.as_str().into())
+        if self.is_strict() { Some(self.certificate_of(id)?.identity.as_str().into()) } else { None }
     }
 
     pub(in crate::node) fn checks_messages(&self) -> bool {

@@ -215,7 +215,8 @@ impl Node {
 
     fn renew_identity(&mut self, attestation: Attestation, authorities: Authorities) -> Result<(), RenewalError> {
         let Some(guard) = &mut self.guard else { return Ok(()) };
-        let (message, unix_s) = (guard.keys.message_to_attest(&self.config.cluster), guard.unix_s(self.clock.now()));
+        let message = guard.keys.message_to_attest(&self.config.cluster);
+        let unix_s = guard.unix_s(self.clock.now());
         let certified = authorities.verify_attestation(&attestation, &message, unix_s)?;
         let is_renewed = attestation.chain != guard.attestation.chain;
         let certified = if is_renewed { certified.unexpired(unix_s)? } else { certified };
@@ -226,7 +227,9 @@ impl Node {
         guard.rule_status.set_own_root(authorities.root_of(&attestation.chain, unix_s)?);
         // New authorities may verify rules that were refused.
         guard.rule_exchange.forget_fetched();
-        (guard.attestation, guard.authorities, guard.certified) = (attestation, authorities, certified);
+        guard.attestation = attestation;
+        guard.authorities = authorities;
+        guard.certified = certified;
         Ok(())
     }
 

@@ -75,7 +75,8 @@ impl Node {
         out: &mut Outbox,
     ) -> bool {
         let Some(guard) = &mut self.guard else { return false };
-        let (probes, id) = (&mut guard.own_probes, report.subject);
+        let probes = &mut guard.own_probes;
+        let id = report.subject;
         if probes.disproved.get(&id).is_some_and(|(known, at)| known == report && now.since(*at) < DISPROVED_FOR) {
             return false;
         }
@@ -90,7 +91,8 @@ impl Node {
             answered: 0,
         });
         if is_passed_on {
-            (check.report, check.until) = (*report, None);
+            check.report = *report;
+            check.until = None;
         }
         if check.sent == 0 {
             self.step_report_check(now, id, out);

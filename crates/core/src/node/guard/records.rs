@@ -55,7 +55,8 @@ impl Node {
             // A member that does not refuse yet may pass on a record of a fetched set, which has no proof of its own.
             Some(false) if record.proof.0.is_empty() => self.count_refusal(IdentityCheck::Signature),
             Some(false) => {
-                let (victim, sender) = (self.describe(owner.id), from.map_or(super::UNPROVEN, |from| from.id));
+                let victim = self.describe(owner.id);
+                let sender = from.map_or(super::UNPROVEN, |from| from.id);
                 self.note_refusal(IdentityCheck::Signature, sender, |sender| {
                     format!("a record in the name of {victim}, which has not signed it; it came from {sender}")
                 });

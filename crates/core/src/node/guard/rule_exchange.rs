@@ -116,7 +116,8 @@ impl RuleExchange {
 impl RulesFetch {
     fn ask(&mut self, now: Time) -> RulePartsWanted {
         let missing = (0..self.count.unwrap_or(u16::MAX)).filter(|index| !self.parts.contains_key(index));
-        (self.awaited, self.asked_at) = (missing.take(RULE_PARTS_AT_ONCE).collect(), now);
+        self.awaited = missing.take(RULE_PARTS_AT_ONCE).collect();
+        self.asked_at = now;
         RulePartsWanted { hash: self.hash, indexes: self.awaited.clone() }
     }
 
@@ -145,7 +146,8 @@ impl Node {
         self.note_rules_hash(sender.id, hash);
         let Some(guard) = self.guard.as_mut().filter(|guard| guard.rules.hash() != hash) else { return };
         let Some(credential) = guard.credentials.valid(sender.id) else { return };
-        let (exchange, identity) = (&mut guard.rule_exchange, &credential.certified.identity);
+        let exchange = &mut guard.rule_exchange;
+        let identity = &credential.certified.identity;
         if exchange.is_outdated(hash) {
             return;
         }
@@ -188,7 +190,8 @@ impl Node {
             let wanted = fetch.ask(now);
             return self.ask_for_rule_parts(&sender, &wanted, out);
         }
-        let (identity, hash) = (identity.clone(), fetch.hash);
+        let identity = identity.clone();
+        let hash = fetch.hash;
         let bytes: Vec<u8> = fetch.parts.values().flatten().copied().collect();
         exchange.fetches.remove(&identity);
         if exchange.fetched_at.len() < FETCHED_MAX {
@@ -203,7 +206,8 @@ impl Node {
     /// Ends the fetches that are needless or stand still, and asks again for the parts that the others lack.
     pub(super) fn repeat_rule_requests(&mut self, now: Time, out: &mut Outbox) {
         let Some(guard) = &mut self.guard else { return };
-        let (exchange, own) = (&mut guard.rule_exchange, guard.rules.hash());
+        let exchange = &mut guard.rule_exchange;
+        let own = guard.rules.hash();
         exchange.fetched_at.retain(|_, at| now.since(*at) < FETCH_AGAIN_AFTER);
         exchange.fetches.retain(|_, fetch| fetch.hash != own && now.since(fetch.progress_at) < GIVEN_UP_AFTER);
         let due = exchange.fetches.values_mut().filter(|fetch| now.since(fetch.asked_at) >= ASK_AGAIN_AFTER);

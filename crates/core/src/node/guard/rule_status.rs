@@ -165,7 +165,8 @@ impl Node {
                  becomes ready; with a certificate of the present authority, run tidings {command}"
             )));
         }
-        let (credentials, status) = (&guard.credentials, &mut guard.rule_status);
+        let credentials = &guard.credentials;
+        let status = &mut guard.rule_status;
         let hashes = || self.roster.present().filter_map(|entry| credentials.valid(entry.peer.id)?.rules_hash);
         status.refusals.retain(|hash, _| hashes().any(|of_member| of_member == *hash));
         status.asked_at.retain(|id, _| self.roster.get(*id).is_some());
@@ -181,7 +182,7 @@ impl Node {
         let members = self.roster.present().take(if status.refusals.is_empty() { 0 } else { usize::MAX });
         let mut hashes =
             members.filter_map(|entry| guard.credentials.valid(entry.peer.id)?.rules_hash).filter(is_missed);
-        let of_seed = status.refusal_of_seed.as_ref().filter(|_| blocks_start);
+        let of_seed = if blocks_start { status.refusal_of_seed.as_ref() } else { None };
         let why = of_seed.or_else(|| hashes.find_map(|hash| status.refusals.get(&hash)));
         guard.audit.figures.refused_rules = why.map(|why| RefusedRules { why: why.clone(), blocks_start });
     }

@@ -33,7 +33,8 @@ impl Node {
 
     /// Takes all versions that another member has in force. `sender` is `None` if that member is not proven.
     pub(super) fn take_rules_of(&mut self, sender: Option<Peer>, versions: Vec<SignedRules>) {
-        let (hash, mut refusal) = (RuleBook::hash_of(&versions), None);
+        let hash = RuleBook::hash_of(&versions);
+        let mut refusal = None;
         for error in versions
             .into_iter()
             .filter_map(|one| self.add_rules(one, RuleBook::add_passed_on).err())

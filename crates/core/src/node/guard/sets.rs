@@ -42,7 +42,8 @@ impl PartialSets {
 
     /// Adds a part. After the last one, returns the whole delta, with the latest record of each key.
     fn complete(&mut self, now: Time, sender: NodeId, mut delta: Delta) -> Option<Delta> {
-        let (place, mut bytes) = ((delta.owner.id, sender), delta_bytes(&delta));
+        let place = (delta.owner.id, sender);
+        let mut bytes = delta_bytes(&delta);
         let goes_on = |set: &PartialSet| (set.delta.owner, set.delta.watermark) == (delta.owner, delta.since);
         if let Some(mut earlier) = self.0.remove(&place).filter(goes_on) {
             earlier.delta.records.append(&mut delta.records);
@@ -82,7 +83,8 @@ impl Node {
     ) -> bool {
         let complete = self.guard.as_mut().and_then(|guard| guard.partial_sets.complete(now, from.id, part));
         let Some(mut delta) = complete else { return false };
-        let (owner, watermark) = (delta.owner, self.table.watermark(delta.owner));
+        let owner = delta.owner;
+        let watermark = self.table.watermark(delta.owner);
         let mut brought = self.take_owner(now, &delta, until, from, out);
         let is_admitted = owner.id != self.config.id && self.table.epoch(owner.id) == Some(owner.epoch);
         let may_be_old = from.id == UNPROVEN && self.awaits_set_of(owner.id);
@@ -152,7 +154,8 @@ impl Node {
         if !delta.records.is_sorted_by(|one, next| one.version < next.version) {
             return false;
         }
-        let (mut set, mut replaced) = (SetHash::default(), BTreeSet::new());
+        let mut set = SetHash::default();
+        let mut replaced = BTreeSet::new();
         for record in &delta.records {
             let Some(body) = proof::body_of(record) else { return false };
             if let Some(((stored, _), BodyRef::Live(_), _)) = self.table.body(delta.owner, &record.key) {
@@ -192,8 +195,9 @@ impl Node {
         self.count_refusal(IdentityCheck::SetHash);
         let (id, epoch) = (delta.owner.id, delta.owner.epoch);
         let was_last_resort = from.id == id && delta.is_whole && delta.since == 0;
-        if let Some(owner) =
-            self.present(id).filter(|_| !was_last_resort && !self.records.requests.wanted_owners().contains(&id))
+        if let Some(owner) = self.present(id)
+            && !was_last_resort
+            && !self.records.requests.wanted_owners().contains(&id)
         {
             let whole = from.id == id || self.awaits_set_of(id);
             let since = if whole { 0 } else { self.table.watermark(delta.owner) };

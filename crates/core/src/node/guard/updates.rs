@@ -122,7 +122,8 @@ impl Node {
     /// Tells a member that it is unreachable here, if it is. It then sends its signed refutation.
     fn ask_for_refutation(&mut self, id: NodeId, out: &mut Outbox) {
         if let Some(entry) = self.roster.get(id).filter(|entry| entry.status.finding.is_failure()) {
-            let (peer, status) = (*entry.peer, entry.status);
+            let peer = *entry.peer;
+            let status = entry.status;
             self.forward_suspicion(SuspicionNotice::new(&peer, status.incarnation, status.finding), &peer, out);
         }
     }

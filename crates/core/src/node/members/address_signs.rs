@@ -34,7 +34,8 @@ impl AddressSigns {
     }
 
     pub(in crate::node) const fn note_hello_answer(&mut self, now: Time) {
-        (self.answers_without_gossip, self.answered_at) = (self.answers_without_gossip.saturating_add(1), now);
+        self.answers_without_gossip = self.answers_without_gossip.saturating_add(1);
+        self.answered_at = now;
     }
 
     pub(in crate::node) fn remove_old(&mut self, now: Time) {

@@ -122,7 +122,8 @@ impl Node {
     pub(in crate::node) fn was_away(&self, now: Time, id: NodeId) -> bool {
         let ours = self.peer().epoch().saturating_add(self.clock.uptime(now).as_secs());
         let is_here = |entry: &RosterEntry| {
-            let (known_for, age) = (now.since(entry.since), ours.saturating_sub(entry.peer.epoch()));
+            let known_for = now.since(entry.since);
+            let age = ours.saturating_sub(entry.peer.epoch());
             let had_just_started = age <= (known_for + JUST_STARTED).as_secs();
             let was_here_first = self.own.joining.ready_at().is_some_and(|at| entry.since <= at);
             entry.state.is_present() && (known_for >= AWAY_REPORTS_DOUBTED_FOR || had_just_started || was_here_first)

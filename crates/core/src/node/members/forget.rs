@@ -84,7 +84,8 @@ impl Node {
             Err(refusal) => return Err(InputError::NotForgotten(refusal)),
         };
         // The incarnation of a failure is odd.
-        let (peer, incarnation) = (*entry.peer, entry.status.incarnation | 1);
+        let peer = *entry.peer;
+        let incarnation = entry.status.incarnation | 1;
         self.members.history.add(now, id, Observation::ForgetRequested);
         self.members.forgetting.requested.insert(id);
         self.publish_update(now, &peer, (incarnation, Finding::Forgotten, 0), out);

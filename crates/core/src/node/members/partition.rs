@@ -110,8 +110,8 @@ impl Node {
         let tuning = &self.config.tuning;
         let hold = self.members.partition.hold(id, tuning.detector.partition_hold) / tuning.forget_faster;
         // A member whose own record has never arrived has no instances to keep, and no operator sees it.
-        let shown = self.roster.get(id).filter(|_| self.member_record(id).is_some());
-        let is_recent = shown.is_some_and(|entry| now.since(entry.status.since) < hold);
+        let is_shown = self.member_record(id).is_some();
+        let is_recent = is_shown && self.roster.get(id).is_some_and(|entry| now.since(entry.status.since) < hold);
         let is_held = is_recent && self.uses(DetectorMechanism::PartitionHold);
         !self.has_left && !self.is_cut_off() && !is_held
     }

@@ -52,7 +52,8 @@ impl Node {
         let last_input = self.clock.now();
         if now.since(last_input) >= STALL_MIN && self.roster.present_len() > 0 {
             let due = self.detector.next_wake().min(self.clock.next_housekeeping());
-            let (at_least, at_most) = (now.since(due.max(last_input)), now.since(last_input));
+            let at_least = now.since(due.max(last_input));
+            let at_most = now.since(last_input);
             if self.is_ready() {
                 self.detector.stalls.own.note(MeasuredStall { ended: now, at_least, at_most });
             }
@@ -67,6 +68,7 @@ impl Node {
             Probe::Heartbeat { .. } => self.detector.stalls.changed_list_for(to.id, &self.roster),
             Probe::Ping { .. } | Probe::Ask { .. } | Probe::Report { .. } => None,
         };
-        list.filter(|_| self.common_wire_version(to) >= WIRE_WITH_STALL_LISTS)
+        let list = list?;
+        (self.common_wire_version(to) >= WIRE_WITH_STALL_LISTS).then_some(list)
     }
 }

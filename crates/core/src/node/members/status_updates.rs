@@ -105,7 +105,8 @@ impl Node {
     /// An estimate of detection times and idle traffic, for the settings, members, links, packet loss and usual
     /// stall figure as they are now.
     pub fn estimate(&self) -> Estimate {
-        let (members, rtt) = (self.roster.present_len() + 1, self.detector.links().overall);
+        let members = self.roster.present_len() + 1;
+        let rtt = self.detector.links().overall;
         let mut tuning = self.config.tuning.clone();
         tuning.detector.machine_pause = tuning.detector.machine_pause.max(self.detector.stalls.usual(&self.roster));
         Estimate::of(&tuning, &Conditions { members, rtt, answered: self.answer_ratio() })
@@ -277,7 +278,9 @@ impl Node {
         (turn, finding, witnesses): (u32, Finding, u8),
         out: &mut Outbox,
     ) {
-        let (subject, generation, by) = (peer.id, peer.generation, self.config.id);
+        let subject = peer.id;
+        let generation = peer.generation;
+        let by = self.config.id;
         let update = StatusUpdate { subject, generation, turn, finding, by, witnesses };
         self.counters.status_updates_published += 1;
         self.apply_update(now, &update, out);
@@ -364,7 +367,9 @@ impl Node {
     /// ago. This member then probes the subject itself.
     fn apply_if_credible(&mut self, now: Time, update: &StatusUpdate, until: Option<u64>, out: &mut Outbox) -> bool {
         let Some(entry) = self.roster.get(update.subject) else { return false };
-        let (peer, state, evidence) = (*entry.peer, entry.state, entry.last_message());
+        let peer = *entry.peer;
+        let state = entry.state;
+        let evidence = entry.last_message();
         let is_open = state.is_present() || (state == MemberState::Down && update.finding == Finding::Forgotten);
         if peer.generation != update.generation || !is_open || !entry.status.is_replaced_by(update) {
             return false;

@@ -75,7 +75,9 @@ impl Node {
     /// Notes that a member has all own messages up to a number.
     pub(super) fn note_receipt(&mut self, member: NodeId, up_to: u64) {
         let last = self.messaging.logs.get(self.own_sender()).map_or(0, MessageLog::position);
-        if let Some(departure) = self.messaging.departure.as_mut().filter(|_| up_to >= last) {
+        if let Some(departure) = self.messaging.departure.as_mut()
+            && up_to >= last
+        {
             departure.unconfirmed.remove(&member);
         }
     }

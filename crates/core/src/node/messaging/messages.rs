@@ -120,7 +120,8 @@ impl Node {
         for sender in self.messaging.logs.with_gaps().clone() {
             self.advance_log(now, sender);
         }
-        let (at, me) = (self.log_moment(now), self.own_sender());
+        let at = self.log_moment(now);
+        let me = self.own_sender();
         self.messaging.logs.drop_old_messages(at);
         let is_present = |sender: SenderId| {
             self.roster.get(sender.id).is_some_and(|entry| entry.peer.nonce == sender.nonce && entry.state.is_present())
@@ -134,11 +135,16 @@ impl Node {
 
     /// Gives the program all that follows in the log of a sender.
     pub(super) fn advance_log(&mut self, now: Time, sender: SenderId) {
-        let (at, is_own) = (self.log_moment(now), sender == self.own_sender());
+        let at = self.log_moment(now);
+        let is_own = sender == self.own_sender();
         let steps = self.messaging.logs.advance(sender, is_own, at);
-        let Some(log) = self.messaging.logs.get(sender).filter(|_| !steps.is_empty()) else { return };
+        if steps.is_empty() {
+            return;
+        }
+        let Some(log) = self.messaging.logs.get(sender) else { return };
         let newest_age = log.newest().map_or(Duration::ZERO, |held| held.age(now));
-        let (described, signer) = (Arc::clone(&log.sender), log.signer.clone());
+        let described = Arc::clone(&log.sender);
+        let signer = log.signer.clone();
         let rights = self.topic_rights(signer.as_ref().map(|signer| &signer.certified));
         self.report_earlier_policy_of(sender);
         for step in steps {

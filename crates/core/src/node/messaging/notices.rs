@@ -149,7 +149,9 @@ impl Node {
         }
         for sender in self.messaging.logs.with_gaps().clone() {
             // An unlisted sender is forgotten after its notice, and would get one at each review.
-            if let Some(since) = self.stuck_since(sender).filter(|_| self.nonce_of(sender.id) == Some(sender.nonce)) {
+            if let Some(since) = self.stuck_since(sender)
+                && self.nonce_of(sender.id) == Some(sender.nonce)
+            {
                 self.messaging.absences.note(since, sender, || None);
             }
         }

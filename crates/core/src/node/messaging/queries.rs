@@ -122,7 +122,8 @@ impl Node {
 
     pub(super) fn on_query(&mut self, now: Time, from: &Peer, query: ArrivedQuery, out: &mut Outbox) {
         let ArrivedQuery { number, timeout, topic, data } = query;
-        let (id, timeout) = (QuestionId { asker: SenderId::of(from), number }, timeout.min(QUERY_TIMEOUT_MAX));
+        let id = QuestionId { asker: SenderId::of(from), number };
+        let timeout = timeout.min(QUERY_TIMEOUT_MAX);
         let is_own = from.id == self.config.id;
         let waited = if is_own { Duration::ZERO } else { self.messaging.queries.socket_wait.longest(now) };
         let is_allowed = is_own || self.topic_rights(self.certificate_of(from.id)).allows(&topic);

@@ -127,11 +127,15 @@ impl Node {
             (Some(_), _) => logs.next(),
             (None, _) => strangers.next(),
         });
-        let (mut positions, mut last, mut bytes) = (Vec::new(), SenderId::LAST, 0);
+        let mut positions = Vec::new();
+        let mut last = SenderId::LAST;
+        let mut bytes = 0;
         for position in in_order {
             bytes += position.wire_bytes();
             let is_full = bytes > POSITIONS_ROOM;
-            if let Some(LogPosition { sender, .. }) = positions.last().filter(|_| is_full) {
+            if let Some(LogPosition { sender, .. }) = positions.last()
+                && is_full
+            {
                 // The next datagram begins with this sender again, so that no sender lies between the two.
                 last = *sender;
                 self.messaging.repairs.next_sender = Some(last);
@@ -156,7 +160,8 @@ impl Node {
 
     fn parcels_for(&self, now: Time, wanted: &MessagesWanted) -> Vec<Parcel> {
         let logs = self.messaging.logs.range(wanted.first..=wanted.last);
-        let (mut parcels, mut room) = (Vec::<Parcel>::new(), 0);
+        let mut parcels = Vec::<Parcel>::new();
+        let mut room = 0;
         let mut lacking: VecDeque<_> = logs
             .map(|(sender, log)| self.lacking(now, sender, log, wanted).peekable())
             .filter_map(|mut messages| messages.peek().is_some().then_some(messages))
@@ -187,7 +192,8 @@ impl Node {
         log: &'l MessageLog,
         wanted: &'l MessagesWanted,
     ) -> impl Iterator<Item = &'l HeldMessage> + use<'l> {
-        let (theirs, uptime) = (wanted.position_of(sender), Duration::from_millis(wanted.uptime_ms.into()));
+        let theirs = wanted.position_of(sender);
+        let uptime = Duration::from_millis(wanted.uptime_ms.into());
         let gaps = theirs.into_iter().flat_map(|theirs| &theirs.gaps);
         let in_gaps = gaps.flat_map(move |(first, last)| log.serve(*first, *last, uptime, now));
         let highest = theirs.map_or(0, |theirs| theirs.highest);

@@ -68,7 +68,8 @@ impl Node {
     }
 
     fn note_stranger(&mut self, now: Time, held: &HeldMessage) {
-        let (sender, strangers) = (held.sent.sender, &mut self.messaging.strangers);
+        let sender = held.sent.sender;
+        let strangers = &mut self.messaging.strangers;
         let has_room = strangers.0.len() < STRANGERS_MAX || strangers.0.contains_key(&sender);
         self.counters.messages_limited += u64::from(!has_room || !self.messaging.logs.has_room());
         if !has_room || held.sent.number <= strangers.highest_of(sender) {

@@ -100,7 +100,8 @@ impl Node {
             return Ok(());
         }
         if let Some(data) = data {
-            let (key, own) = (Key::of_value(name), self.messaging.values.stored.get(&self.config.id));
+            let key = Key::of_value(name);
+            let own = self.messaging.values.stored.get(&self.config.id);
             let others = own.into_iter().flatten().filter(|(other, _)| **other != key);
             let (count, bytes) = others.fold((1, data.len()), |(count, bytes), (_, more)| (count + 1, bytes + more));
             match () {

@@ -236,9 +236,9 @@ impl Node {
         let is_told = |key: &Key| instance.map_or(!key.is_member() && !key.is_of_source(), |instance| instance == key);
         for (key, _, _) in self.table.live(self.config.id).filter(|(key, _, _)| is_told(key)) {
             let Some(record) = self.own_record(key) else { continue };
-            match parcels.last_mut().filter(|_| record.len() <= room) {
-                Some(parcel) => parcel.push(key.clone()),
-                None => {
+            match parcels.last_mut() {
+                Some(parcel) if record.len() <= room => parcel.push(key.clone()),
+                _ => {
                     parcels.push(vec![key.clone()]);
                     room = NOTICE_RECORDS_BYTES_MAX;
                 }
@@ -302,7 +302,7 @@ impl Node {
     /// Sends a member the next records that it has not confirmed. If the member is unreachable, it is no longer waited
     /// for.
     fn send_next_records(&mut self, now: Time, id: NodeId, notice: &mut DirectNotice, out: &mut Outbox) {
-        let to = self.roster.get(id).filter(|_| self.is_awaited(id)).map(|entry| *entry.peer);
+        let to = if self.is_awaited(id) { self.roster.get(id).map(|entry| *entry.peer) } else { None };
         let Some(to) = to else { return self.drop_unreachable(id, notice) };
         let Some(one) = notice.waiting.get_mut(&id) else { return };
         let keys = notice.datagrams.get(one.next).map_or(&[][..], Vec::as_slice);
@@ -381,7 +381,9 @@ impl Node {
         self.counters.notices_received += 1;
         let mut is_known = true;
         for record in records {
-            let (owner, key, version) = (record.owner, record.key.clone(), record.version);
+            let owner = record.owner;
+            let key = record.key.clone();
+            let version = record.version;
             if self.exceeds_change_limit(now, &record) {
                 self.counters.changes_limited += 1;
             } else {

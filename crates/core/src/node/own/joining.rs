@@ -147,7 +147,9 @@ impl Joining {
 
     /// Makes this member fetch all records from one of `candidates`, beginning with the last.
     pub(in crate::node) fn pull_from_any(&mut self, now: Time, candidates: Vec<Peer>) {
-        (self.needs_pull, self.pull_at, self.pull_candidates) = (true, now, candidates);
+        self.needs_pull = true;
+        self.pull_at = now;
+        self.pull_candidates = candidates;
         self.progress = None;
     }
 
@@ -168,8 +170,11 @@ impl Joining {
     }
 
     fn end_pull(&mut self) {
-        (self.is_link_slow, self.pulls_from_joining) = (false, 0);
-        (self.needs_pull, self.lacks_records, self.busy_source) = (false, false, None);
+        self.is_link_slow = false;
+        self.pulls_from_joining = 0;
+        self.needs_pull = false;
+        self.lacks_records = false;
+        self.busy_source = None;
         self.pull_candidates.clear();
         self.progress = None;
     }
@@ -409,7 +414,8 @@ impl Node {
         if self.own.joining.is_ready() || self.roster.present_len() > 0 {
             return;
         }
-        let (seeds, tries) = (self.contacts.seeds().count(), self.contacts.seed_rounds);
+        let seeds = self.contacts.seeds().count();
+        let tries = self.contacts.seed_rounds;
         let has_looked = !self.contacts.has_remembered() || self.clock.uptime(now) >= REMEMBERED_SEARCH;
         if seeds == 0 && !self.config.must_join && has_looked {
             if self.config.remembered.is_empty() {
@@ -455,7 +461,9 @@ impl Node {
     /// first is not compared: their clocks may differ, and their nonces are random.
     pub(in crate::node) fn check_namesake(&mut self, now: Time, peer: &Peer, out: &mut Outbox) {
         let Some(&was_first) = self.own.joining.namesakes.get(&peer.id) else { return };
-        let (name, id, addr) = (self.config.name.clone(), peer.id, peer.addr);
+        let name = self.config.name.clone();
+        let id = peer.id;
+        let addr = peer.addr;
         if was_first {
             // Leave the cluster before stopping. The other members know this one already, and should not have to detect
             // that it is gone.

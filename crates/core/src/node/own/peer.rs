@@ -146,7 +146,8 @@ impl OwnPeer {
     fn take_id(&mut self, id: NodeId) {
         // The new id has no earlier start, so its first epoch can be 1.
         self.me = Peer { id, generation: Generation::first(1), ..self.me };
-        (self.rival, self.epochs_taken) = (None, 0);
+        self.rival = None;
+        self.epochs_taken = 0;
     }
 }
 
@@ -212,7 +213,8 @@ impl Node {
             return;
         }
         let random = self.rng.random();
-        let (before, id) = (self.config.id, self.id_from(random));
+        let before = self.config.id;
+        let id = self.id_from(random);
         self.own.peer.take_id(id);
         self.counters.new_ids += 1;
         // The datagrams in the outbox name the old id as their sender, and can no longer be sealed. To drop them is

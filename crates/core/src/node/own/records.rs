@@ -46,7 +46,8 @@ impl OwnRecords {
 
     /// Begins with the first version again, because this member has a new epoch or a new id.
     fn restart(&mut self) {
-        (self.version, self.last_change) = (0, None);
+        self.version = 0;
+        self.last_change = None;
     }
 
     /// Returns the version for a change of the record `key`, and how many changes of the same record came directly
@@ -69,7 +70,8 @@ impl Node {
     }
 
     pub(in crate::node) fn repeat_leave_message(&mut self, now: Time) {
-        let (owner, position) = (self.owner(), self.roster.position());
+        let owner = self.owner();
+        let position = self.roster.position();
         self.records.gossip.repeat_leave_message(now, owner, self.own.records.version, position);
     }
 
@@ -265,7 +267,9 @@ impl Node {
     /// Gossips the newest own record again if there are many, because members may have missed them before the join.
     pub(super) fn announce_own_bulk(&mut self, now: Time) {
         let has_bulk = self.table.live_count(self.config.id) as u64 > BULK_MIN;
-        if let Some((key, ..)) = self.own.records.last_change.clone().filter(|_| has_bulk) {
+        if let Some((key, ..)) = self.own.records.last_change.clone()
+            && has_bulk
+        {
             self.gossip_own_record(now, &key);
         }
     }
@@ -284,7 +288,9 @@ impl Node {
     /// from a forged withdrawal whose tombstone has expired. The others refuse lower versions, so this member skips it.
     pub(in crate::node) fn on_own_version(&mut self, now: Time, version: Version, out: &mut Outbox) {
         if version > self.own.records.version && !self.is_strict() {
-            let (owner, key, body) = (self.owner(), Key::member(), RecordBody::Gone);
+            let owner = self.owner();
+            let key = Key::member();
+            let body = RecordBody::Gone;
             self.on_own_record(now, &Record { owner, key, version, superseded: 0, body, proof: Proof::default() }, out);
         }
     }

@@ -50,7 +50,8 @@ impl OwnStatus {
 
     /// Begins with a clean status under a new id.
     pub(super) fn begin_id(&mut self, me: &Peer, now: Time) {
-        (self.status, self.generation) = (MemberStatus::never_unreachable(me.id, now), me.generation);
+        self.status = MemberStatus::never_unreachable(me.id, now);
+        self.generation = me.generation;
     }
 
     /// If `generation` is new, its status begins as reachable. If the same generation is published again, the status

@@ -174,7 +174,10 @@ impl Node {
         let requested = self.records.requests.wanted_owners();
         want.retain(|want| !requested.contains(&want.id));
         want.truncate(OWNERS_PER_FETCH_MAX);
-        let Some(first) = want.first().filter(|_| !self.records.requests.is_pulling()) else { return };
+        if self.records.requests.is_pulling() {
+            return;
+        }
+        let Some(first) = want.first() else { return };
         self.records.backlogs.turn = first.id;
         if let Some(with) = self.backlog_source(first.id) {
             self.request_backlogs(with, want, 0, out);
@@ -184,7 +187,7 @@ impl Node {
     /// The member to fetch the backlog of `owner` from. Any other one replaces a source that is unreachable.
     fn backlog_source(&mut self, owner: NodeId) -> Option<Peer> {
         let source = self.records.backlogs.by_owner.get(&owner)?.source;
-        let with = self.present(source).filter(|_| self.roster.is_reachable(source)).or_else(|| self.any_member())?;
+        let with = if self.roster.is_reachable(source) { self.present(source) } else { self.any_member() }?;
         self.records.backlogs.by_owner.get_mut(&owner)?.source = with.id;
         Some(with)
     }
@@ -211,7 +214,9 @@ impl Node {
             brought |= self.take_backlog_delta(now, delta, with, out);
         }
         self.records.backlogs.is_fetching = false;
-        if let Some(rounds) = next_round(rounds, brought).filter(|_| !rest.is_empty()) {
+        if let Some(rounds) = next_round(rounds, brought)
+            && !rest.is_empty()
+        {
             self.request_backlogs(with, rest, rounds, out);
         }
         if !self.records.backlogs.is_fetching {
@@ -223,7 +228,8 @@ impl Node {
     fn take_backlog_delta(&mut self, now: Time, delta: Delta, from: Peer, out: &mut Outbox) -> bool {
         let id = delta.owner.id;
         let watermark = |table: &RecordTable| table.digest(id, 0).map(|digest| digest.watermark);
-        let (before, limited) = (watermark(&self.table), self.counters.records_limited);
+        let before = watermark(&self.table);
+        let limited = self.counters.records_limited;
         let brought = self.take_delta(now, delta, None, from, out);
         if let Some(backlog) = self.records.backlogs.by_owner.get_mut(&id) {
             if watermark(&self.table) > before {

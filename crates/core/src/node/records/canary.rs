@@ -113,7 +113,8 @@ impl Node {
         if !is_too_soon && is_ours.is_some_and(|lowest| own < lowest) {
             self.counters.canaries_sent += 1;
             self.records.canaries.made += 1;
-            let (epoch, number) = (self.peer().epoch(), self.records.canaries.made);
+            let epoch = self.peer().epoch();
+            let number = self.records.canaries.made;
             self.keep_canary(now, own, (epoch, number), Duration::ZERO, self.roster.position());
         }
         Ok(())
@@ -183,7 +184,8 @@ impl Node {
 
     /// Forgets the canaries of members that are gone.
     pub(in crate::node) fn forget_canaries(&mut self, now: Time) {
-        let (own, roster) = (self.config.id, &self.roster);
+        let own = self.config.id;
+        let roster = &self.roster;
         self.records
             .canaries
             .seen

@@ -129,9 +129,11 @@ impl Node {
         }
         for id in gaps {
             let digest = self.table.digest(id, 0).expect("it has a gap, so it is known");
-            let (epoch, since) = (digest.owner.epoch, digest.watermark);
+            let epoch = digest.owner.epoch;
+            let since = digest.watermark;
             // Ask the owner if possible, because it has all of its records. Any other member may miss the same ones.
-            if let Some(with) = self.present(id).filter(|_| !self.is_suspect(id)).or_else(|| self.any_member()) {
+            let owner = if self.is_suspect(id) { None } else { self.present(id) };
+            if let Some(with) = owner.or_else(|| self.any_member()) {
                 let mut want = vec![DeltaRequest { id, epoch, since, whole: false }];
                 // The floor may come from a forged withdrawal. A request for what follows it tells the owner of it.
                 let floor = self.table.floor(id);
@@ -183,7 +185,9 @@ impl Node {
             return;
         }
         let Some(from) = from.or_else(|| self.present(record.owner.id)) else { return };
-        let (owner, key, version) = (record.owner, record.key.clone(), record.version);
+        let owner = record.owner;
+        let key = record.key.clone();
+        let version = record.version;
         let ask = FrameRequest::Content { asker: self.peer(), owner, key, version };
         let request = OpenRequest::Content { record: record.clone(), len, hash, until };
         if !self.send_request(from, &ask, request, out) {
@@ -400,7 +404,9 @@ impl Node {
             (OpenRequest::Repair { with, want, rounds }, Some(FrameResponse::Traded { deltas })) => {
                 let rest = remaining_wants(&want, &deltas);
                 let brought = self.take_deltas(now, deltas, with, out);
-                if let Some(rounds) = next_round(rounds, brought).filter(|_| !rest.is_empty()) {
+                if let Some(rounds) = next_round(rounds, brought)
+                    && !rest.is_empty()
+                {
                     self.request_missing_from(with, rest, rounds, out);
                 }
             }
@@ -533,7 +539,8 @@ impl Node {
         let newest = delta.records.last().map(|record| record.version);
         for record in own.into_iter().chain(others) {
             // Many records are announced by the newest one, as their owner does it.
-            let until = until.filter(|_| is_few || record.key.introduces_owner() || Some(record.version) == newest);
+            let is_passed_on = is_few || record.key.introduces_owner() || Some(record.version) == newest;
+            let until = if is_passed_on { until } else { None };
             match self.store_trusted(now, record.clone(), until, Some(from), out) {
                 StoreResult::Stored => {
                     self.counters.anti_entropy_records += 1;
@@ -587,7 +594,7 @@ pub(super) fn next_round(rounds: u16, brought: bool) -> Option<u16> {
 pub(super) fn remaining_wants(asked: &[DeltaRequest], deltas: &[Delta]) -> Vec<DeltaRequest> {
     let Some(last) = deltas.last() else { return Vec::new() };
     let is_full = last.more || deltas.iter().map(delta_bytes).sum::<usize>() >= PAGE_BYTES_MAX;
-    let answered = asked.iter().rposition(|want| want.id == last.owner.id).filter(|_| is_full);
+    let answered = if is_full { asked.iter().rposition(|want| want.id == last.owner.id) } else { None };
     let unanswered = answered.map_or(&[][..], |at| &asked[at + 1..]);
     deltas
         .iter()

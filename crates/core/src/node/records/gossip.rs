@@ -272,8 +272,8 @@ impl<'a> RumorRoutes<'a> {
             0 => Vec::new(),
             _ => self.children.entry(until).or_insert_with(|| self.roster.gossip_children(until)).clone(),
         };
-        for &id in self.beside.iter().filter(|_| is_new) {
-            if id != subject && receivers.iter().all(|(other, _)| *other != id) {
+        for &id in &self.beside {
+            if is_new && id != subject && receivers.iter().all(|(other, _)| *other != id) {
                 receivers.push((id, 0));
             }
         }
@@ -286,7 +286,10 @@ impl Node {
     /// passed on.
     pub(super) fn gossip_record(&mut self, now: Time, record: &Record, until: Option<u64>) {
         // A record of a fetched set may have no signature of its own.
-        let Some(until) = until.filter(|_| !self.is_strict() || !record.proof.0.is_empty()) else { return };
+        let Some(until) = until else { return };
+        if self.is_strict() && record.proof.0.is_empty() {
+            return;
+        }
         // Use the copy of the key in the table, if there is one, because it stays in memory anyway.
         let key = self.table.key(record.owner.id, &record.key).unwrap_or(&record.key).clone();
         if !self.records.gossip.records.add((record.owner, key), record.version, until, now) {
@@ -338,7 +341,8 @@ impl Node {
 
     /// Sends all that is new: along the gossip tree, to the successor on the ring, and to random members.
     pub(in crate::node) fn flush(&mut self, now: Time, out: &mut Outbox) {
-        (self.records.gossip.flushed_at, self.records.gossip.flush_at) = (now, None);
+        self.records.gossip.flushed_at = now;
+        self.records.gossip.flush_at = None;
         self.flush_updates(out);
         self.flush_canaries(now, out);
         self.flush_records(now, out);

@@ -41,7 +41,8 @@ pub(in crate::node) struct Responder<'a> {
 impl Responder<'_> {
     /// A page of all records, beginning behind the owner `after`. The first page also lists the members.
     pub(super) fn page(&self, asker: &Peer, after: Option<NodeId>) -> FrameResponse {
-        let (teller, is_ready) = (self.me, self.is_ready);
+        let teller = self.me;
+        let is_ready = self.is_ready;
         let mut members = if after.is_none() { self.members(|_| true) } else { Vec::new() };
         members.extend(self.later_start(asker).map(|peer| ListedMember { peer, state: NEVER_UNREACHABLE }));
         let mut deltas: Vec<Delta> = Vec::new();

@@ -128,9 +128,11 @@ impl Node {
         if self.reports.imports.sources.is_empty() || (is_current && !self.reports.imports.has_new_records) {
             return;
         }
-        (self.reports.imports.compared, self.reports.imports.has_new_records) = (Some((now, revision)), false);
-        let (mut sources, mut statuses, unix_ms) =
-            (std::mem::take(&mut self.reports.imports.sources), Vec::new(), unix_ms());
+        self.reports.imports.compared = Some((now, revision));
+        self.reports.imports.has_new_records = false;
+        let mut sources = std::mem::take(&mut self.reports.imports.sources);
+        let mut statuses = Vec::new();
+        let unix_ms = unix_ms();
         sources.retain(|name, source| {
             let importers = self.importers_of(name, source);
             let mut reports = Vec::new();
@@ -159,7 +161,8 @@ impl Node {
     }
 
     fn stated_datacenters(&mut self) -> Vec<Arc<str>> {
-        let (mut members, mut names) = (std::mem::take(&mut self.reports.imports.with_datacenter), BTreeSet::new());
+        let mut members = std::mem::take(&mut self.reports.imports.with_datacenter);
+        let mut names = BTreeSet::new();
         members.retain(|id| {
             let Some((_, _, Statement::Datacenter(name))) = self.statement_of(*id, "") else { return false };
             names.insert(name);
@@ -171,7 +174,10 @@ impl Node {
 
     /// What a member says of a source, with the version of that record.
     fn statement_of(&self, id: NodeId, source: &str) -> Option<(Owner, u64, Statement)> {
-        let owner = Owner { id, epoch: self.table.epoch(id).filter(|_| self.has_right(id, IdentityRight::Import))? };
+        if !self.has_right(id, IdentityRight::Import) {
+            return None;
+        }
+        let owner = Owner { id, epoch: self.table.epoch(id)? };
         let ((version, _), BodyRef::Live(bytes), _) = self.table.body(owner, &Key::of_source(source))? else {
             return None;
         };
@@ -286,7 +292,8 @@ impl ShownImport {
 
     fn difference(before: Option<Self>, after: Option<&Self>) -> Option<Report> {
         let Some(after) = after else { return before.map(Self::down) };
-        let (owner, instance) = (after.stand_in, after.shown.clone());
+        let owner = after.stand_in;
+        let instance = after.shown.clone();
         match before {
             None => Some(Report::Up { owner, instance }),
             Some(before) if before.shown == instance => None,

@@ -187,7 +187,8 @@ impl Node {
         let Some(record) = self.member_record(id) else { return };
         let record = self.with_rightful_name(id, record);
         let Some(entry) = self.roster.get(id).filter(|entry| entry.state.is_present()) else { return };
-        let (was_present, is_new) = (entry.is_reported_present(), !self.is_start_reported(id));
+        let was_present = entry.is_reported_present();
+        let is_new = !self.is_start_reported(id);
         if record.name == self.config.name {
             self.own.joining.add_namesake(id);
             self.contacts.ask(entry.peer.addr, now, &mut self.rng);
@@ -295,7 +296,9 @@ impl Node {
 
     fn report_deleted(&mut self, owner: NodeId, held: &Arc<StoredRecord>, reason: GoneReason, out: &Outbox) {
         self.note_record(owner, &held.key);
-        if let Some(instance) = held.instance().filter(|_| !self.reports.take_unreported(owner, &held.key)) {
+        if let Some(instance) = held.instance()
+            && !self.reports.take_unreported(owner, &held.key)
+        {
             self.reports.add(Report::Down { owner, instance, reason }, out);
         }
     }

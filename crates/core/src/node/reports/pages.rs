@@ -39,7 +39,10 @@ impl Node {
     }
 
     fn page(&mut self, id: NodeId, number: u16) -> Option<LedgerPage> {
-        let owner = Owner { id, epoch: self.table.epoch(id).filter(|_| self.has_right(id, IdentityRight::Change))? };
+        if !self.has_right(id, IdentityRight::Change) {
+            return None;
+        }
+        let owner = Owner { id, epoch: self.table.epoch(id)? };
         let (_, BodyRef::Live(bytes), _) = self.table.body(owner, &Key::of_page(number))? else { return None };
         if let Ok(Statement::Page(page)) = decode_statement(bytes) {
             return Some(page);

@@ -32,7 +32,8 @@ impl StatusOverride {
     /// spite of an override. `None` stands for Eureka's `UNKNOWN`.
     pub fn status(stated: Option<Self>, overridden: Option<Self>) -> InstanceStatus {
         let can_be_overridden = matches!(stated, Some(Self::Up | Self::OutOfService));
-        match overridden.filter(|_| can_be_overridden).or(stated) {
+        let status = if can_be_overridden { overridden.or(stated) } else { stated };
+        match status {
             Some(Self::Up) => InstanceStatus::Passing,
             Some(Self::Starting) => InstanceStatus::Starting,
             Some(Self::OutOfService) => InstanceStatus::Maintenance("out of service in Eureka".into()),

@@ -32,7 +32,9 @@ impl Liar {
             nonce,
             ..MemberRecord::clone(&real)
         };
-        let (keys, is_strict, reads_rule_parts) = (*guard.keys.public(), true, true);
+        let keys = *guard.keys.public();
+        let is_strict = true;
+        let reads_rule_parts = true;
         let credential = CredentialRecord { keys, attestation, id_salt, nonce, is_strict, reads_rule_parts };
         let mut contents =
             vec![(Key::of_credential(), credential.encode().ok()?), (Key::member(), encode_member(&member).ok()?)];
@@ -45,7 +47,8 @@ impl Liar {
 }
 
 fn signed_set(node: &Node, signer: &IdentityName, owner: Owner, contents: Vec<(Key, Bytes)>) -> Delta {
-    let (mut set, mut records) = (SetHash::default(), Vec::new());
+    let mut set = SetHash::default();
+    let mut records = Vec::new();
     for ((key, content), version) in contents.into_iter().zip(1..) {
         set.insert(&key, (version, 0), BodyRef::Live(&content));
         let body = RecordBody::Live(content);
@@ -70,7 +73,8 @@ pub(super) fn register(node: &mut Node, lie: Lie, victim: NodeId, out: &mut Outb
         let foreign = std::mem::replace(&mut instance.service, guard_of(node).certified.identity.own_name().into());
         instance = instance.with_meta("tidings-alias", foreign);
     } else if lie == Lie::Import {
-        let (source, kind) = ("invented", SourceKind::Consul);
+        let source = "invented";
+        let kind = SourceKind::Consul;
         let state = SourceState { source: source.into(), kind, link: SourceLink::Live, problem: "".into() };
         node.state(now, &Statement::Source(state), out).ok()?;
         key = Key::of_import(source, &instance.service, source, &instance.id);
@@ -91,7 +95,8 @@ pub(super) fn forge(node: &Node, lie: Lie, victim: NodeId) -> Option<Record> {
         (instance.id, if lie == Lie::ForgedTombstone { RecordBody::Gone } else { moved })
     };
     let known = node.table.digest(victim, 0)?;
-    let (owner, version) = (known.owner, known.highest + 1);
+    let owner = known.owner;
+    let version = known.highest + 1;
     let record = Record { owner, key, version, superseded: 0, body, proof: Proof::default() };
     let signer = &node.certificate_of(victim)?.identity;
     Some(Record { proof: proof::sign(&guard_of(node).keys, signer, &record, &SetHash::default().root()), ..record })

@@ -27,7 +27,8 @@ impl Liar {
     }
 
     fn open(&mut self, node: &Node, datagram: &[u8]) -> Option<(Peer, Vec<u8>)> {
-        let (guard, header) = (guard_of(node), gossip_header(datagram)?);
+        let guard = guard_of(node);
+        let header = gossip_header(datagram)?;
         let sender = guard.credentials.valid(header.sender)?;
         let pair = self.pairs.entry(sender.nonce).or_insert_with(|| PairKeys::new(&guard.keys, &sender.keys));
         Some((node.present(header.sender)?, pair.open(&header, datagram).ok()?))
@@ -37,7 +38,8 @@ impl Liar {
 /// Publishes the next status of the victim, with many confirmations. Now and then, it is the last possible report.
 pub(super) fn report(node: &mut Node, lie: Lie, subject: NodeId, out: &mut Outbox) -> Option<()> {
     let entry = node.roster.get(subject)?;
-    let (generation, next) = (entry.peer.generation, (entry.status.incarnation | 1).min(INCARNATION_MAX - 1));
+    let generation = entry.peer.generation;
+    let next = (entry.status.incarnation | 1).min(INCARNATION_MAX - 1);
     let failure = FAILURES[node.rng.random_range(0..FAILURES.len())];
     let (turn, finding, by) = match lie {
         Lie::FalseRefutation => (next + 1, Finding::Clear, subject),
@@ -56,7 +58,9 @@ pub(super) fn forge_datagram(node: &mut Node, victim: &Peer, out: &mut Outbox) {
     let counter = node.own.peer.next_header(DatagramKind::Gossip).counter;
     let header = Header::new(DatagramKind::Gossip, node.own.peer.cluster(), victim, counter);
     let forged = |to: &Peer| {
-        let (subject, generation, by) = (to.id, to.generation, victim.id);
+        let subject = to.id;
+        let generation = to.generation;
+        let by = victim.id;
         let report = StatusUpdate { subject, generation, turn: 1, finding: Finding::Down, by, witnesses: u8::MAX };
         let mut builder = DatagramBuilder::new(&header);
         builder.probe(&Probe::Heartbeat { is_last: false }).expect("a probe fits a datagram");
