@@ -1,7 +1,7 @@
 //! The trace of a run: a hash over every input and output, and one line of text per event if wanted.
 
 use std::fmt;
-use std::hash::Hash;
+use std::hash::{Hash, Hasher};
 use std::io::Write;
 
 use tidings_core::effect::{Datagram, Input, Outbox, StreamReply, StreamRequest};
@@ -11,18 +11,21 @@ use xxhash_rust::xxh3::Xxh3;
 #[doc(hidden)]
 pub use crate::compat::paths::trace::*;
 
+/// How many bytes are collected before they are hashed.
+const HASHED_AT_ONCE: usize = 4_096;
+
 /// Records all inputs and outputs of the nodes, and all faults, in order.
 ///
 /// Two runs with equal hashes had equal inputs and outputs, apart from collisions of the 64-bit hash.
 pub struct Trace {
-    hasher: Xxh3,
+    hasher: BufferedHasher,
     lines: Option<Box<dyn Write + Send>>,
 }
 
 impl Trace {
     /// A trace that only hashes.
     pub fn new() -> Self {
-        Self { hasher: Xxh3::new(), lines: None }
+        Self { hasher: BufferedHasher::default(), lines: None }
     }
 
     /// From now on, also writes one line of text per event. If writing fails, for example to a closed pipe, the lines
@@ -33,7 +36,7 @@ impl Trace {
 
     /// The hash over everything recorded so far.
     pub fn hash(&self) -> u64 {
-        self.hasher.digest()
+        self.hasher.finish()
     }
 
     /// Records an input of the node on `host`.
@@ -90,6 +93,7 @@ impl Trace {
         text: fmt::Arguments<'_>,
     ) {
         (now, host, kind as u8, about, bytes).hash(&mut self.hasher);
+        self.hasher.flush_if_full();
         if let Some(lines) = &mut self.lines {
             let place: &dyn fmt::Display = if host == usize::MAX { &"world" } else { &host };
             let written = writeln!(lines, "{} {place:>5} {kind:?} {}B {text}", DisplayTime(now), bytes.len());
@@ -109,6 +113,35 @@ impl Default for Trace {
 impl fmt::Debug for Trace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Trace({:016x})", self.hash())
+    }
+}
+
+/// Collects the many small values of events, because each call of XXH3 costs more than hashing a few bytes.
+#[derive(Default)]
+struct BufferedHasher {
+    hasher: Xxh3,
+    buffer: Vec<u8>,
+}
+
+impl Hasher for BufferedHasher {
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) {
+        self.buffer.extend_from_slice(bytes);
+    }
+
+    fn finish(&self) -> u64 {
+        let mut hasher = self.hasher.clone();
+        hasher.update(&self.buffer);
+        hasher.digest()
+    }
+}
+
+impl BufferedHasher {
+    fn flush_if_full(&mut self) {
+        if self.buffer.len() >= HASHED_AT_ONCE {
+            self.hasher.update(&self.buffer);
+            self.buffer.clear();
+        }
     }
 }
 

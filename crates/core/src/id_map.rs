@@ -2,6 +2,7 @@
 //! because a cluster has one entry for each pair of members.
 
 use std::ops::Index;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::membership::NodeId;
 
@@ -11,6 +12,9 @@ const FIRST_STEP: usize = 8;
 /// Values are stored in pages of this many. One growing vector would leave a hole in the heap at each move, and the
 /// vectors of thousands of simulated members grow together, so that none fits into the hole of another.
 const PAGE_LEN: usize = 128;
+
+/// How many of the places that were found last are remembered. Most inputs ask for the same few members many times.
+const RECENT_LEN: usize = 8;
 
 /// Where an [`IdMap`] stores a value. It stays the same until the value is removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,11 +34,18 @@ pub(crate) struct IdMap<T> {
     by_id: PlaceOrder,
     pages: Vec<Vec<Option<(NodeId, T)>>>,
     free: Vec<Place>,
+    /// By the lowest bits of an id: its highest 16 bits, and the place at which it was found.
+    recent: [AtomicU32; RECENT_LEN],
 }
 
 impl<T> IdMap<T> {
     pub(crate) const fn new() -> Self {
-        Self { by_id: PlaceOrder::new(), pages: Vec::new(), free: Vec::new() }
+        Self {
+            by_id: PlaceOrder::new(),
+            pages: Vec::new(),
+            free: Vec::new(),
+            recent: [const { AtomicU32::new(0) }; RECENT_LEN],
+        }
     }
 
     pub(crate) const fn len(&self) -> usize {
@@ -42,7 +53,17 @@ impl<T> IdMap<T> {
     }
 
     pub(crate) fn place(&self, id: NodeId) -> Option<Place> {
-        self.find(id).ok().map(|index| self.by_id.at(index))
+        let recent = &self.recent[id.0 as usize % RECENT_LEN];
+        let remembered = recent.load(Ordering::Relaxed);
+        let (page, index) = Place(remembered as u16).in_pages();
+        let is_there =
+            || matches!(self.pages.get(page).and_then(|page| page.get(index)), Some(Some((at, _))) if *at == id);
+        if remembered >> u16::BITS == u32::from(prefix(id.0)) && is_there() {
+            return Some(Place(remembered as u16));
+        }
+        let place = self.by_id.at(self.find(id).ok()?);
+        recent.store(u32::from(prefix(id.0)) << u16::BITS | u32::from(place.0), Ordering::Relaxed);
+        Some(place)
     }
 
     pub(crate) fn get(&self, id: NodeId) -> Option<&T> {

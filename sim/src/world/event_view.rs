@@ -93,9 +93,17 @@ impl EventView {
         self.instances.range(from..).take_while(move |((id, _), _)| *id == owner).map(|((_, key), (i, _))| (key, i))
     }
 
-    fn present(&self) -> BTreeSet<(NodeId, Epoch)> {
+    /// In order of their ids.
+    fn present(&self) -> impl Iterator<Item = (NodeId, Epoch)> {
         let present = self.members.values().filter(|(_, state)| state.is_present());
-        present.map(|(peer, _)| (peer.id, peer.epoch())).collect()
+        present.map(|(peer, _)| (peer.id, peer.epoch()))
+    }
+
+    /// Whether the node has reported exactly what it knows, as it usually has. Both lists are sorted.
+    fn is_exactly(&self, members: &[Peer], listed: &[(Owner, Key, u64)]) -> bool {
+        let instances = listed.iter().filter(|(_, key, _)| is_instance(key)).map(|(owner, key, _)| (owner.id, key));
+        self.present().eq(members.iter().map(|peer| (peer.id, peer.epoch())))
+            && self.present_instances().map(|(owner, key, _)| (owner, key)).eq(instances)
     }
 
     /// Checks that the node knows everything that it reported, and that it has reported everything that it knows.
@@ -107,8 +115,11 @@ impl EventView {
     /// The error names what the node reported but does not know, or what it knows but did not report.
     pub fn check_against(&self, members: &[Peer], listed: &[(Owner, Key, u64)]) -> Result<(), String> {
         fail_if_any("reported, but contradicts the view", self.contradictions.iter())?;
+        if self.is_exactly(members, listed) {
+            return Ok(());
+        }
         let known: BTreeMap<NodeId, Epoch> = members.iter().map(|peer| (peer.id, peer.epoch())).collect();
-        let told: BTreeMap<NodeId, Epoch> = self.present().into_iter().collect();
+        let told: BTreeMap<NodeId, Epoch> = self.present().collect();
         let introduced = listed.iter().filter(|(_, key, _)| key.is_member());
         let untold = introduced.filter(|(owner, ..)| {
             known.get(&owner.id) == Some(&owner.epoch) && told.get(&owner.id) != Some(&owner.epoch)
@@ -139,7 +150,7 @@ impl EventView {
     pub fn check_complete(&self, members: &[Peer], listed: &[(Owner, Key, u64)]) -> Result<(), String> {
         self.check_against(members, listed)?;
         let instances = listed.iter().filter(|(_, key, _)| is_instance(key)).count();
-        let told = (self.present().len(), self.present_instances().count());
+        let told = (self.present().count(), self.present_instances().count());
         let known = (members.len(), instances);
         if told == known { Ok(()) } else { Err(format!("reported (members, instances) {told:?}, knows {known:?}")) }
     }
@@ -150,8 +161,8 @@ impl EventView {
     /// # Errors
     /// The error describes the first difference.
     pub fn check_equal(&self, other: &Self) -> Result<(), String> {
-        if self.present() != other.present() {
-            let (here, there) = (self.present().len(), other.present().len());
+        if self.present().ne(other.present()) {
+            let (here, there) = (self.present().count(), other.present().count());
             return Err(format!("different members: {here} and {there}"));
         }
         let (mut ours, mut theirs) = (self.present_instances(), other.present_instances());

@@ -201,6 +201,9 @@ impl<'a> GroundTruth<'a> {
         if self.hosts[host].cut_ended_at.is_some_and(|at| self.now.since(at) < REPORT_DELAY_MAX) {
             return true;
         }
+        if !self.has_cut() {
+            return false;
+        }
         let reach = self.others(host).filter(|other| self.link.is_open_both_ways(*other, host)).count();
         reach * 2 < self.others(host).count()
     }

@@ -221,6 +221,11 @@ impl SimulatedHost {
         }
     }
 
+    /// A node may have postponed its wake-up since one was planned.
+    pub(super) fn wants_wake_by(&self, now: Time) -> bool {
+        self.wake.wanted.is_some_and(|at| self.clock.world(at) <= now)
+    }
+
     pub(super) fn owner(&self) -> Owner {
         Owner { id: self.id, epoch: self.epoch }
     }

@@ -99,11 +99,8 @@ impl World {
             return;
         }
         host.wake.at = None;
-        // The node may have postponed its wake-up since this one was planned.
-        let next = host.wake.wanted.map(|at| host.clock.world(at));
-        if next.is_none_or(|at| at > now) {
-            self.arm(index);
-            return;
+        if !host.wants_wake_by(now) {
+            return self.plan_wake(index);
         }
         if host.wake.moment < now {
             host.wake.moment = now;
@@ -116,11 +113,16 @@ impl World {
         self.handle_network_input(index, Input::Wake);
     }
 
-    /// Plans the wake-up that the node asks for. If an earlier one is planned, nothing changes now: that wake-up calls
-    /// this function again.
+    /// Asks the node for its next wake-up, and plans it.
     pub(super) fn arm(&mut self, index: HostIndex) {
         let host = &mut self.hosts[index];
         host.wake.wanted = host.node.as_ref().and_then(Process::next_wake);
+        self.plan_wake(index);
+    }
+
+    /// If an earlier wake-up is planned, nothing changes now: that one calls this function again.
+    fn plan_wake(&mut self, index: HostIndex) {
+        let host = &mut self.hosts[index];
         if matches!(host.hold, ProcessPause::Frozen(_) | ProcessPause::Stopped(_)) {
             return;
         }

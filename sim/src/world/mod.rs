@@ -10,6 +10,7 @@
 //! | `host_table` | all hosts, by number and by address |
 //! | `machine` | processors and timers, if all processes share one machine |
 //! | `lifecycle` | start, wake-ups and end of the process on a host |
+//! | `prefetch` | loading the state of a host into the cache |
 //! | `preload` | members that know each other without a join |
 //! | `transport` | the simulated time, and how datagrams and streams get from host to host |
 //! | `host_probes` | the TCP connections that tell a paused process from a silent host |
@@ -42,6 +43,7 @@ mod invariants;
 mod lifecycle;
 mod member_states;
 mod messaging;
+mod prefetch;
 mod preload;
 pub mod reachability_log;
 mod regions;
@@ -494,6 +496,7 @@ impl World {
     /// returns false.
     pub(crate) fn step(&mut self, end: Time) -> bool {
         let Some(happening) = self.net.next_event(end) else { return false };
+        self.prefetch_next();
         let turn = match happening {
             WorldEvent::ProcessorReady(happening) => Some(*happening),
             happening => self.net.wait_for_processor(happening, &self.hosts),

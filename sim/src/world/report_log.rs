@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use rustc_hash::FxHashMap;
 use tidings_core::effect::Event;
 use tidings_core::membership::{Epoch, Member, MemberState, NodeId, Peer};
 use tidings_core::records::{Instance, Key};
@@ -108,8 +109,8 @@ pub struct CanarySpread {
 #[derive(Default, Debug)]
 pub struct ReportLog {
     layout: ClusterLayout,
-    hosts: BTreeMap<StartKey, HostIndex>,
-    running: BTreeMap<HostIndex, StartKey>,
+    hosts: FxHashMap<StartKey, HostIndex>,
+    running: FxHashMap<HostIndex, StartKey>,
     losses: Vec<ProcessCrash>,
     open: BTreeMap<StartKey, usize>,
     notices: Vec<UnreachableReport>,

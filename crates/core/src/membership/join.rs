@@ -75,6 +75,8 @@ pub(crate) struct HelloAnswer {
 #[derive(Debug)]
 pub(crate) struct Contacts {
     seeds: Vec<SocketAddr>,
+    /// Whether a seed is no address of this member. Each input asks for that.
+    has_seeds: bool,
     /// Addresses that turned out to be those of this member itself.
     own_addrs: BTreeSet<SocketAddr>,
     /// The seeds at which a member has answered that advertises another address.
@@ -118,6 +120,7 @@ impl Contacts {
     pub(crate) fn new(own: SocketAddr, now: Time) -> Self {
         Self {
             seeds: Vec::new(),
+            has_seeds: false,
             own_addrs: BTreeSet::from([own]),
             aliases: BTreeSet::new(),
             remembered: VecDeque::new(),
@@ -141,6 +144,7 @@ impl Contacts {
         self.aliases.retain(|alias| seeds.contains(alias));
         self.lost_seeds.retain(|addr, _| seeds.contains(addr));
         self.seeds = seeds;
+        self.has_seeds = self.seeds().count() > 0;
         self.seeds_at = now;
         self.seeds_again_after = SEEDS_AGAIN_AFTER_MIN;
     }
@@ -174,6 +178,7 @@ impl Contacts {
     /// Notes that an address is one of this member itself.
     pub(crate) fn add_own_addr(&mut self, addr: SocketAddr) {
         self.own_addrs.insert(addr);
+        self.has_seeds = self.seeds().count() > 0;
         self.pending.remove(&addr);
     }
 
@@ -313,8 +318,8 @@ impl Contacts {
     /// When [`due`](Self::due) must be called next.
     pub(crate) fn next_wake(&self, around: &impl PresentMembers) -> Option<Time> {
         let asked = self.pending.values().map(|asked| asked.next).min();
-        let join = (around.is_alone() && self.seeds().next().is_some()).then_some(self.seeds_at);
-        let redial = (self.has_remembered() || self.seeds().next().is_some()).then_some(self.retry_at);
+        let join = (around.is_alone() && self.has_seeds).then_some(self.seeds_at);
+        let redial = (self.has_seeds || self.has_remembered()).then_some(self.retry_at);
         asked.into_iter().chain(join).chain(redial).min()
     }
 

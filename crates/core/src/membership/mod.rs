@@ -5,6 +5,7 @@ pub mod history;
 pub mod join;
 mod last_heard;
 mod lost_address;
+mod name_hashes;
 pub(crate) mod precedence;
 mod ring;
 pub mod roster;

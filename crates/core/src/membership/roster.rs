@@ -11,6 +11,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::id_map::{IdMap, Place, PlaceOrder};
 use crate::membership::last_heard::HeardSlots;
+use crate::membership::name_hashes::NameHashes;
 use crate::membership::ring::{RING_SEED, Ring, position};
 pub(crate) use crate::membership::roster_entry::RosterEntry;
 use crate::membership::status_update::StatusUpdate;
@@ -41,6 +42,8 @@ pub(crate) struct Roster {
     revision: u64,
     /// All members, sorted by the hash of the address and then by id.
     by_addr: PlaceOrder,
+    /// The names in the records that the program was told about.
+    names: NameHashes,
     heard_slots: HeardSlots,
     /// Fingerprint over the present members and the incarnations of those that are unreachable.
     fingerprint: u64,
@@ -50,6 +53,7 @@ pub(crate) struct Roster {
     /// Number of tombstones that were deleted before they expired, because there were too many.
     pub(crate) tombstones_limited: u64,
     has_had_workers: bool,
+    has_had_zones: bool,
 }
 
 /// The hash by which members are looked up by address. Different addresses may share one.
@@ -84,12 +88,14 @@ impl Roster {
             absent: BTreeSet::new(),
             revision: 0,
             by_addr: PlaceOrder::new(),
+            names: NameHashes::default(),
             heard_slots: HeardSlots::default(),
             fingerprint: 0,
             reachable: 0,
             tombstones: MemberTombstones::default(),
             tombstones_limited: 0,
             has_had_workers: false,
+            has_had_zones: false,
         }
     }
 
@@ -199,7 +205,7 @@ impl Roster {
         let peer = peer.into();
         let id = peer.id;
         let hash = addr_hash(peer.addr);
-        let entry = match self.remove(id) {
+        let entry = match self.take(id) {
             Some(before) => before.into_generation(peer, state, now),
             None => RosterEntry::new(peer, state, now, &mut self.heard_slots),
         };
@@ -291,11 +297,22 @@ impl Roster {
         self.has_had_workers
     }
 
+    /// Whether any member has named a zone.
+    pub(crate) const fn has_had_zones(&self) -> bool {
+        self.has_had_zones
+    }
+
     /// Notes that the program is told about a member and its own record. Returns the member in the form in which the
     /// program gets it.
     pub(crate) fn set_reported(&mut self, id: NodeId, record: Arc<MemberRecord>) -> Option<Arc<Member>> {
         let entry = self.entries.get_mut(id)?;
         self.has_had_workers |= record.tags.get(crate::records::MemberTags::WORKER_OF).is_some();
+        self.has_had_zones |= !record.zone.is_empty();
+        let before = entry.reported_record().map(|before| &before.name);
+        if before != Some(&record.name) {
+            before.inspect(|name| self.names.remove(name));
+            self.names.add(&record.name);
+        }
         entry.set_reported(record);
         self.revision += 1;
         entry.reported_member()
@@ -311,6 +328,17 @@ impl Roster {
 
     /// Removes a member from the list.
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<RosterEntry> {
+        let entry = self.take(id)?;
+        entry.reported_record().inspect(|record| self.names.remove(&record.name));
+        Some(entry)
+    }
+
+    /// Whether two members, this one included, may have the same name.
+    pub(crate) fn may_have_namesakes(&mut self, own_name: &str) -> bool {
+        self.names.may_repeat(own_name)
+    }
+
+    fn take(&mut self, id: NodeId) -> Option<RosterEntry> {
         let place = self.entries.place(id)?;
         self.remove_from_indices(place);
         let (_, entry) = self.entries.at(place);

@@ -1,11 +1,11 @@
 //! An interner through which the nodes of one process share what they agree on.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::owner_records::OwnerRecords;
 use super::stored::{StoredBody, StoredRecord};
 use crate::membership::{NodeId, Peer};
+use crate::name_hash::NameHash;
 use crate::wire::Record;
 
 /// The interner drops unused values of a kind when it contains more than twice as many as the last cleanup left, plus
@@ -32,7 +32,8 @@ struct InternedKinds {
 /// Values by a hash. Different values have different hashes, except by chance.
 #[derive(Debug)]
 struct Interned<T> {
-    values: BTreeMap<u64, Arc<T>>,
+    #[expect(clippy::disallowed_types, reason = "nothing depends on the order")]
+    values: std::collections::HashMap<u64, Arc<T>, NameHash>,
     /// The number of values that the last cleanup left.
     cleaned_len: usize,
 }
@@ -103,7 +104,7 @@ impl<T> Interned<T> {
 
 impl<T> Default for Interned<T> {
     fn default() -> Self {
-        Self { values: BTreeMap::new(), cleaned_len: 0 }
+        Self { values: Default::default(), cleaned_len: 0 }
     }
 }
 

@@ -35,6 +35,14 @@ impl Owners {
         self.sets.insert(id, Arc::new(owned));
     }
 
+    pub(super) fn shared(&self, id: NodeId) -> Option<Arc<OwnerRecords>> {
+        self.sets.get(id).cloned()
+    }
+
+    pub(super) fn insert_shared(&mut self, id: NodeId, owned: Arc<OwnerRecords>) {
+        self.sets.insert(id, owned);
+    }
+
     pub(super) fn remove(&mut self, id: NodeId) -> Option<Arc<OwnerRecords>> {
         self.sets.remove(id)
     }

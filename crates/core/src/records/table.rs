@@ -51,6 +51,10 @@ pub(crate) enum MergeResult {
     TooMany,
 }
 
+/// The records of one owner, which several tables can share.
+#[derive(Debug)]
+pub(crate) struct AdoptableRecords(Arc<OwnerRecords>);
+
 /// The records of all owners, as this node knows them.
 #[derive(Debug)]
 pub(crate) struct RecordTable {
@@ -186,6 +190,11 @@ impl RecordTable {
         self.owners.get(id).into_iter().flat_map(OwnerRecords::live_bodies)
     }
 
+    /// The own record of a member, unless it is withdrawn. Its key is the first.
+    pub(crate) fn member_record(&self, id: NodeId) -> Option<&Arc<StoredRecord>> {
+        self.owners.get(id)?.live().next().filter(|first| first.key.is_member())
+    }
+
     /// Decodes the content of one live record.
     pub(crate) fn content(&self, id: NodeId, key: &Key) -> Option<RecordContent> {
         self.owners.get(id)?.entry(key)?.content()
@@ -238,10 +247,10 @@ impl RecordTable {
 
     /// Sets whether the fingerprint includes an owner.
     pub(crate) fn set_counted(&mut self, id: NodeId, is_counted: bool) {
-        let Some(owned) = self.owners.get_mut(id) else { return };
-        if owned.is_counted == is_counted {
+        if self.owners.get(id).is_none_or(|owned| owned.is_counted == is_counted) {
             return;
         }
+        let owned = self.owners.get_mut(id).expect("just looked at");
         owned.is_counted = is_counted;
         let none = LiveTotals::default();
         let totals = owned.totals();
@@ -260,6 +269,18 @@ impl RecordTable {
                 gone
             }
         }
+    }
+
+    /// The records of a present owner, if other tables can [adopt](Self::adopt) them.
+    pub(crate) fn adoptable(&self, id: NodeId) -> Option<AdoptableRecords> {
+        self.owners.shared(id).filter(|owned| owned.is_counted && owned.is_worth_sharing()).map(AdoptableRecords)
+    }
+
+    /// Takes the records of an unknown owner from another table.
+    pub(crate) fn adopt(&mut self, id: NodeId, AdoptableRecords(owned): &AdoptableRecords) {
+        self.records += owned.len();
+        self.replace_totals(id, LiveTotals::default(), owned.totals());
+        self.owners.insert_shared(id, Arc::clone(owned));
     }
 
     /// Removes an owner; returns its live records.

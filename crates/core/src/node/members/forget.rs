@@ -26,9 +26,8 @@ pub(super) const ALIVE_WITHIN: Duration = Duration::from_millis(1_500);
 pub(super) struct Forgetting {
     /// Members that an operator declared gone, while that is being checked.
     requested: BTreeSet<NodeId>,
-    /// From the last search for gone members: the value of [`Roster::revision`], and when the first of these members
-    /// disappeared.
-    oldest_absent: Option<(u64, Time)>,
+    /// No member has been absent since before this time.
+    oldest_absent: Time,
 }
 
 impl Forgetting {
@@ -41,11 +40,10 @@ impl Forgetting {
     fn find_gone(&mut self, now: Time, kept: Duration, roster: &Roster) -> Vec<NodeId> {
         // This runs every second. So it reads the list of members only if one of them may have been gone for longer
         // than `kept`.
-        let revision = roster.revision();
-        if self.oldest_absent.is_some_and(|(at, oldest)| at == revision && now.since(oldest) <= kept) {
+        if now.since(self.oldest_absent) <= kept {
             return Vec::new();
         }
-        self.oldest_absent = roster.absent().map(|(_, entry)| entry.since).min().map(|oldest| (revision, oldest));
+        self.oldest_absent = roster.absent().map(|(_, entry)| entry.since).min().unwrap_or(now);
         roster.absent().filter(|(_, entry)| now.since(entry.since) > kept).map(|(id, _)| id).collect()
     }
 }

@@ -207,7 +207,8 @@ fn may_be_partition(roster: &Roster, own_zone: &str) -> bool {
     let is_of_other_zone =
         |entry: &RosterEntry| entry.reported_record().is_some_and(|record| !["", own_zone].contains(&&*record.zone));
     let may_be_large_share = lost * PARTITION_SHARE > roster.reachable_len() || roster.has_had_workers();
-    lost >= PARTITION_MEMBERS_MIN && (may_be_large_share || roster.unreachable().any(is_of_other_zone))
+    let may_be_zone = || roster.has_had_zones() && roster.unreachable().any(is_of_other_zone);
+    lost >= PARTITION_MEMBERS_MIN && (may_be_large_share || may_be_zone())
 }
 
 /// The members on each side of the partition, as this member sees them.

@@ -28,6 +28,10 @@ impl Node {
         if !self.is_ready() || std::mem::replace(&mut self.members.successors_revision, revision) == revision {
             return;
         }
+        let has_lost = self.roster.len() > self.roster.reachable_len();
+        if !has_lost || !self.roster.may_have_namesakes(&self.config.name) {
+            return;
+        }
         for peer in predecessors(&self.roster, &self.config.name) {
             self.remove_replaced(now, peer.id, out);
             self.contacts.remember_ended(peer.addr, now);
@@ -36,9 +40,6 @@ impl Node {
 }
 
 fn predecessors(roster: &Roster, own_name: &str) -> Vec<Peer> {
-    if roster.len() == roster.reachable_len() {
-        return Vec::new();
-    }
     let claims = || roster.iter().filter_map(|(_, entry)| Some((name_of(entry)?, claim_of(entry)?, *entry.peer)));
     let lost: Vec<_> = claims().filter(|(_, claim, _)| *claim != NameClaim::Live).collect();
     let mut strongest: BTreeMap<_, _> = lost.iter().map(|(name, claim, _)| (*name, *claim)).collect();

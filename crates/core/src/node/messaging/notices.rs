@@ -7,9 +7,11 @@ use crate::messaging::absences::SenderStanding;
 use crate::messaging::log::MessageLog;
 use crate::messaging::{MessagingEvent, Missed, MissedReason, TopicRights};
 use crate::node::Node;
-use crate::records::{Key, Owner};
+use crate::records::{Key, Owner, RecordContent};
 use crate::time::Time;
-use crate::wire::{Record, RecordBody, SenderId, WIRE_WITH_MESSAGING, WIRE_WITH_PUBLISHER_MARK, has_published_mark};
+use crate::wire::{
+    BodyRef, Record, RecordBody, SenderId, WIRE_WITH_MESSAGING, WIRE_WITH_PUBLISHER_MARK, has_published_mark,
+};
 
 /// An isolation gives a notice after this time. It takes about a second more to notice one.
 const ISOLATED_FOR: Duration = Duration::from_secs(2);
@@ -25,6 +27,8 @@ pub(super) struct Reach {
     /// Whether subscribers know of the isolation.
     is_isolation_told: bool,
     review_at: Option<Time>,
+    /// Whether the record of any member has shown that it may publish.
+    has_had_publishers: bool,
     /// The notices that still hold, as the program knows them.
     lasting: Vec<(Missed, TopicRights)>,
 }
@@ -39,13 +43,29 @@ impl Node {
     /// Whether the present start of another member has announced that it publishes, or runs a release that cannot.
     pub fn may_publish(&self, id: NodeId) -> bool {
         let Some(entry) = self.roster.get(id) else { return false };
-        let record = || self.table.record(Owner { id, epoch: entry.peer.epoch() }, &Key::member());
         match entry.wire_newest() {
             // The version is also 0 if the record is that of another start.
             ..WIRE_WITH_MESSAGING => false,
-            WIRE_WITH_PUBLISHER_MARK.. => record().is_some_and(|record| is_marked(&record)),
+            WIRE_WITH_PUBLISHER_MARK.. => self.has_marked_record(Owner { id, epoch: entry.peer.epoch() }),
             WIRE_WITH_MESSAGING => true,
         }
+    }
+
+    /// Until then, no absence of a member matters.
+    fn has_met_publishers(&self) -> bool {
+        self.messaging.reach.has_had_publishers || !self.messaging.logs.is_empty()
+    }
+
+    fn has_marked_record(&self, owner: Owner) -> bool {
+        self.table.body(owner, &Key::member()).is_some_and(|(_, body, _)| has_mark(body))
+    }
+
+    /// Notes that the own record of a member was stored.
+    pub(in crate::node) fn note_publisher(&mut self, id: NodeId) {
+        let Some(record) = self.table.member_record(id) else { return };
+        let cannot_announce =
+            matches!(record.content(), Some(RecordContent::Member(said)) if said.wire.1 == WIRE_WITH_MESSAGING);
+        self.messaging.reach.has_had_publishers |= cannot_announce || has_mark(record.body_ref());
     }
 
     pub(in crate::node) const fn announces_publishing(&self) -> bool {
@@ -75,7 +95,7 @@ impl Node {
         if is_marked(record) {
             self.messaging.absences.note(now, sender, || None);
             self.messaging.repairs.timer.note_news(now);
-        } else {
+        } else if self.has_met_publishers() {
             self.messaging.absences.excuse(now, sender);
         }
     }
@@ -143,6 +163,9 @@ impl Node {
     }
 
     fn note_absent_senders(&mut self, now: Time) {
+        if !self.has_met_publishers() {
+            return;
+        }
         let absent = self.roster.unreachable().chain(self.roster.absent().map(|(_, entry)| entry));
         for id in absent.map(|entry| entry.peer.id).collect::<Vec<_>>() {
             self.note_sender_absent(now, id);
@@ -160,6 +183,10 @@ impl Node {
     fn stuck_since(&self, sender: SenderId) -> Option<Time> {
         self.messaging.logs.get(sender)?.waits_since().filter(|since| self.clock.now().since(*since) >= STUCK_AFTER)
     }
+}
+
+fn has_mark(body: BodyRef<'_>) -> bool {
+    matches!(body, BodyRef::Live(content) if has_published_mark(content))
 }
 
 fn is_marked(own_record: &Record) -> bool {

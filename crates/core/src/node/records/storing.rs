@@ -151,31 +151,37 @@ impl Node {
             return StoreResult::NotStored;
         }
         let merge = if self.exceeds_quota(&record) { MergeResult::TooMany } else { self.table.merge(&record, now) };
-        let counter = match &merge {
-            MergeResult::New { .. } => &mut self.counters.rumors_new,
+        let refusals = match &merge {
+            MergeResult::New { .. } => None,
             MergeResult::Known => {
                 self.relay_fetched_announcement(now, &record, until);
                 self.records.gossip.receive_record_again(&record, until);
                 return StoreResult::Known;
             }
-            MergeResult::OldEpoch => &mut self.counters.records_of_old_epochs,
-            MergeResult::Malformed => &mut self.counters.malformed,
-            MergeResult::TooMany => &mut self.counters.records_limited,
+            MergeResult::OldEpoch => Some(&mut self.counters.records_of_old_epochs),
+            MergeResult::Malformed => Some(&mut self.counters.malformed),
+            MergeResult::TooMany => Some(&mut self.counters.records_limited),
         };
-        *counter += 1;
-        if !matches!(merge, MergeResult::New { .. }) {
+        if let Some(refusals) = refusals {
+            *refusals += 1;
             return StoreResult::NotStored;
         }
         self.note_record(record.owner.id, &record.key);
         self.report_change(&record, merge, out);
         self.gossip_record(now, &record, until);
+        self.count_new_record(now, &record.key);
         if record.key.is_member() {
             self.report_member(now, record.owner.id, out);
-        } else if self.is_ready() {
-            self.batch_of(&record.key).count_change(now);
         }
         self.ask_down_member(now, record.owner.id);
         StoreResult::Stored
+    }
+
+    pub(in crate::node) fn count_new_record(&mut self, now: Time, key: &Key) {
+        self.counters.rumors_new += 1;
+        if !key.is_member() && self.is_ready() {
+            self.batch_of(key).count_change(now);
+        }
     }
 
     /// Sends a Hello to a member that is down here but has published a new record, because it may be alive.

@@ -175,7 +175,7 @@ impl Node {
 
     /// The content of a member's own record, if it is known.
     pub(super) fn member_record(&self, id: NodeId) -> Option<Arc<MemberRecord>> {
-        match self.table.content(id, &Key::member())? {
+        match self.table.member_record(id)?.content()? {
             RecordContent::Member(record) => Some(record),
             RecordContent::Instance(_) | RecordContent::Unknown => None,
         }
