@@ -323,6 +323,37 @@ impl<'de> Visitor<'de> for SelectorVisitor {
     }
 }
 
+impl HostSelector {
+    /// The number in a choice such as `any 5`.
+    pub(crate) fn random_count(&self) -> Option<usize> {
+        if let [HostTerm::Any(count)] = self.terms[..] { Some(count) } else { None }
+    }
+
+    pub(crate) fn is_one(&self) -> bool {
+        match self.terms[..] {
+            [HostTerm::Any(1) | HostTerm::LastAdded] => true,
+            [HostTerm::Range(first, last)] => first == last,
+            _ => false,
+        }
+    }
+
+    /// The choice in words, with the singular and the plural of a noun: "a random process", "hosts 0-9".
+    pub(crate) fn in_words(&self, [one, many]: [&str; 2]) -> String {
+        let is_range = |term: &HostTerm| matches!(term, HostTerm::Range(..));
+        match &self.terms[..] {
+            [HostTerm::Any(1)] => format!("a random {one}"),
+            [HostTerm::Any(count)] => format!("{count} random {many}"),
+            [HostTerm::AnyShare(share)] => format!("a random {} of the {many}", Share(*share)),
+            [HostTerm::AnyZone] => format!("the {many} of a random zone"),
+            [HostTerm::Zone(zone)] => format!("the {many} of zone {zone}"),
+            [HostTerm::All] => format!("all {many}"),
+            [HostTerm::LastAdded] => format!("the newest {one}"),
+            terms if terms.iter().all(is_range) => format!("{} {}", if self.is_one() { one } else { many }, self.text),
+            _ => format!("the {many} {:?}", self.text),
+        }
+    }
+}
+
 impl From<HostSelector> for String {
     fn from(hosts: HostSelector) -> Self {
         hosts.text

@@ -135,6 +135,7 @@ pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     question.ranking = args.rank;
     question.crashes_per_month = args.crashes.per_month();
     question.partition_p95 = args.partition_p95;
+    question.has_neighbours = args.out.is_some() || args.html.is_some();
     args.out.iter().chain(&args.html).try_for_each(|path| check_writable(path))?;
     #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]
     let begin = Instant::now();

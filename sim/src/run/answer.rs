@@ -7,6 +7,7 @@ use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::glossary::{meaning, unlisted_members, with_unit};
 use crate::library::wrap;
 use crate::scenario::{Expect, Scenario};
+use crate::timeline::Step;
 
 /// Width of a sentence, so that it fits a terminal with its dash.
 const COLUMNS: usize = 78;
@@ -21,10 +22,9 @@ const TIMES: [(&str, &str); 5] = [
 ];
 
 /// The counts that mean harm, each with what it counts.
-const HARMS: [(&str, &str); 7] = [
+const HARMS: [(&str, &str); 6] = [
     ("ejections", "Times that a member was taken out, although it ran and was not cut off"),
     ("members_called_down_wrongly", "Healthy members that were reported as unreachable"),
-    ("gone_told_up", "Reports that a dead member had appeared"),
     ("drains_unconfirmed", "Confirmations of a drain that did not come in time"),
     ("imports_dropped", "Times that a running instance of another region lost its calls"),
     ("imports_marked_stale", "Times that an instance of another region became stale; calls to it are not counted"),
@@ -56,36 +56,51 @@ impl<'a> Answer<'a> {
 
     fn how_soon(&self) -> Vec<String> {
         let times = TIMES.iter().filter_map(|(figure, what)| Some(format!("{what} within {}.", self.worst(figure)?)));
-        let lines = self.faults().into_iter().chain(self.crashes()).chain(self.pauses()).chain(times).collect();
+        let faults = self.about_faults(Self::times_of_fault).into_iter();
+        let lines =
+            faults.chain(self.crashes()).chain(self.late_arrivals()).chain(self.pauses()).chain(times).collect();
         or_else(lines, "No time was measured.")
     }
 
-    fn faults(&self) -> Vec<String> {
+    /// A line for each of the first faults, from its costliest run.
+    fn about_faults(&self, tell: impl Fn(&Self, FaultNumber, &Step) -> Option<String>) -> Vec<String> {
         let faults = FaultNumber::all_in(self.runs.iter().flat_map(|run| run.figures.keys()));
-        let mut lines: Vec<_> = faults.iter().take(story::TOLD_STEPS).filter_map(|fault| self.fault(*fault)).collect();
-        if faults.len() > story::TOLD_STEPS {
+        let line = |fault: &FaultNumber| {
+            let step = self.scenario.timeline.get(fault.step_index())?.get_ref();
+            let told = tell(&self.worst_run(&FaultFigure::CallsLost.name(*fault))?, *fault, step)?;
+            Some(format!("Fault {fault}, the {}: {told}.", story::fault_name(step)))
+        };
+        let mut lines: Vec<_> = faults.iter().take(story::TOLD_STEPS).filter_map(line).collect();
+        if faults.len() > story::TOLD_STEPS && !lines.is_empty() {
             lines.push("The figures below have further faults.".to_owned());
         }
         lines
     }
 
-    fn fault(&self, fault: FaultNumber) -> Option<String> {
-        let name = story::fault_name(self.scenario.timeline.get(fault.step_index())?.get_ref());
-        let run = self.worst_run(&FaultFigure::CallsLost.name(fault))?;
-        let worst = |figure: FaultFigure| run.worst(&figure.name(fault));
+    /// Crashes and pauses have sentences of their own, and their times are not given twice.
+    fn times_of_fault(&self, fault: FaultNumber, step: &Step) -> Option<String> {
+        let worst = |figure: FaultFigure| self.worst(&figure.name(fault));
+        let is_told_crash = (step.crash.is_some() || step.kill.is_some()) && self.crashes().is_some();
+        let is_told_pause = is_pause(step) && self.pauses().is_some();
         let first = worst(FaultFigure::NoticedFirst);
         let noticed = match (first, worst(FaultFigure::NoticedLast), worst(FaultFigure::Unnoticed)) {
             (Some(first), _, Some(share)) => {
                 Some(format!("first noticed after {first}, but {share} of the separated pairs never noticed it"))
             }
+            _ if is_told_crash || is_told_pause => None,
             (Some(first), Some(last), None) => Some(format!("first noticed after {first}, and by all after {last}")),
             (None, _, Some(_)) => Some("no member noticed it".to_owned()),
             (_, _, None) => None,
         };
-        let lost = worst(FaultFigure::CallsLost).map(|share| format!("it cost {share} of the run's calls"));
-        let healed = worst(FaultFigure::Healed).map(|after| format!("it healed {after} after its end"));
-        let parts: Vec<String> = [noticed, lost, healed].into_iter().flatten().collect();
-        (!parts.is_empty()).then(|| format!("Fault {fault}, the {name}: {}.", parts.join("; ")))
+        let healed = if is_told_pause { None } else { worst(FaultFigure::Healed) };
+        let healed = healed.map(|after| format!("it healed {after} after its end"));
+        [noticed, healed].into_iter().flatten().reduce(|first, second| format!("{first}; {second}"))
+    }
+
+    /// The cost of the only fault is that of the run.
+    fn cost_of_fault(&self, fault: FaultNumber, _: &Step) -> Option<String> {
+        let share = self.worst(&FaultFigure::CallsLost.name(fault))?;
+        (self.scenario.timeline.len() > 1).then(|| format!("it cost {share} of the run's calls"))
     }
 
     fn lost_calls(&self) -> Option<String> {
@@ -103,9 +118,28 @@ impl<'a> Answer<'a> {
         let slowest = self.worst("detect_last_max_ms")?;
         let known: Vec<f64> = self.detections_ms().filter(|ms| ms.is_finite()).collect();
         let mean = with_unit("_ms", known.iter().sum::<f64>() / known.len() as f64);
-        Some(match known.len() {
+        let all = match known.len() {
             1 => format!("All members knew of a crash after {slowest}."),
             count => format!("All members knew of {count} crashes after {mean} in the mean, and {slowest} at worst."),
+        };
+        let has_pauses = self.scenario.timeline.iter().any(|step| is_pause(step.get_ref()));
+        Some(match self.worst("detect_median_p50_ms") {
+            Some(half) if has_pauses => {
+                format!(
+                    "{all} That includes members that were paused meanwhile; half of all usually knew after {half}."
+                )
+            }
+            _ => all,
+        })
+    }
+
+    fn late_arrivals(&self) -> Option<String> {
+        let count = self.sum("gone_told_up");
+        (count > 0.0).then(|| {
+            format!(
+                "{count} times, a member learned of another only after its end, as when it joins before a crash is \
+                 cleared up. That is no error by itself."
+            )
         })
     }
 
@@ -127,6 +161,7 @@ impl<'a> Answer<'a> {
         let worst = self.runs.iter().max_by(|one, other| unlisted_s(one).total_cmp(&unlisted_s(other)));
         lines.extend(worst.and_then(|run| unlisted_members(&run.figures)));
         lines.extend(self.lost_calls());
+        lines.extend(self.about_faults(Self::cost_of_fault));
         let unknown = self.detections_ms().filter(|ms| ms.is_infinite()).count();
         if unknown > 0 {
             lines.push(format!("Crashes that some member never reported: {unknown}."));
@@ -208,6 +243,10 @@ impl fmt::Display for Answer<'_> {
         }
         writeln!(f)
     }
+}
+
+const fn is_pause(step: &Step) -> bool {
+    step.freeze.is_some() || step.block.is_some()
 }
 
 /// The failure of a limit begins with the name of its figure.

@@ -1,10 +1,18 @@
 //! The timeline of a scenario in words.
 
+use crate::hosts::HostSelector;
 use crate::scenario::Scenario;
 use crate::timeline::Step;
 
 /// How many steps are told. A rolling restart has a hundred.
 pub(super) const TOLD_STEPS: usize = 8;
+
+/// Nouns, each in the singular and the plural.
+const HOST: [&str; 2] = ["host", "hosts"];
+const MACHINE: [&str; 2] = ["machine", "machines"];
+const MEMBER: [&str; 2] = ["member", "members"];
+const PROCESS: [&str; 2] = ["process", "processes"];
+const PROGRAM: [&str; 2] = ["program", "programs"];
 
 /// One sentence for each of the first steps.
 pub(super) fn steps(scenario: &Scenario) -> Vec<String> {
@@ -45,42 +53,52 @@ fn sentence(step: &Step) -> String {
 }
 
 fn action(step: &Step) -> String {
-    let choices: Vec<String> = step.selectors().into_iter().map(|hosts| format!("({})", String::from(hosts))).collect();
-    let hosts = choices.join(" and ");
+    let selectors = step.selectors();
+    let hosts = listed(&selectors, HOST, " and ");
     match step {
-        Step { cut: Some(_), .. } => format!("nothing gets from hosts {}", choices.join(" to ")),
+        Step { cut: Some(_), .. } => format!("nothing gets from {}", listed(&selectors, HOST, " to ")),
         Step { join: Some(count), .. } => format!("the cluster grows by {count}"),
         Step { loss: Some(share), .. } => format!("all links lose {share} of their packets"),
-        Step { loss_at: Some(loss), .. } => format!("hosts {hosts} lose {} of their packets", loss.share),
-        Step { slow: Some(slow), .. } => format!("packets of hosts {hosts} take {} longer", slow.by),
-        Step { reroute: Some(way), .. } => format!("packets between hosts {hosts} take {} longer", way.by),
+        Step { loss_at: Some(loss), .. } => format!("{} of the packets of {hosts} are lost", loss.share),
+        Step { slow: Some(slow), .. } => format!("packets of {hosts} take {} longer", slow.by),
+        Step { reroute: Some(way), .. } => format!("packets between {hosts} take {} longer", way.by),
         Step { busy: Some(share), .. } => format!("other programs take {share} of the CPU time"),
         Step { churn: Some(churn), .. } => format!("{} of the hosts crash and restart each minute", churn.per_min),
         Step { settle_within: Some(within), .. } => format!("the views must agree within {within}"),
-        _ => action_at_hosts(&step.acts().concat(), &hosts),
+        _ => action_at_hosts(&step.acts().concat(), &selectors),
     }
 }
 
-fn action_at_hosts(act: &str, hosts: &str) -> String {
+fn listed(selectors: &[HostSelector], noun: [&str; 2], between: &str) -> String {
+    selectors.iter().map(|hosts| hosts.in_words(noun)).collect::<Vec<_>>().join(between)
+}
+
+fn action_at_hosts(act: &str, selectors: &[HostSelector]) -> String {
+    let all = |noun| listed(selectors, noun, " and ");
+    let hosts = all(HOST);
+    let is_one = matches!(selectors, [only] if only.is_one());
+    let does = |noun, [one, many]: [&str; 2]| format!("{} {}", all(noun), if is_one { one } else { many });
     match act {
-        "crash" => format!("hosts {hosts} fall silent"),
-        "kill" => format!("processes {hosts} are killed"),
-        "freeze" => format!("machines {hosts} stand still"),
-        "stop" => format!("processes {hosts} stand still"),
-        "block" => format!("packets of processes {hosts} wait"),
-        "split" => format!("a partition cuts off hosts {hosts}"),
-        "isolate" => format!("hosts {hosts} are cut off from all others"),
-        "readdress" => format!("hosts {hosts} get new addresses"),
-        "misadvertise" => format!("members {hosts} advertise a wrong address"),
-        "refuse" => format!("a firewall refuses packets to hosts {hosts}"),
-        "clock_rate" => format!("the clocks of hosts {hosts} run at a wrong rate"),
-        "clock_step" => format!("the clocks of hosts {hosts} are set"),
-        "disk_full" => format!("the disks of hosts {hosts} are full"),
-        "lie" => format!("members {hosts} send forged gossip"),
-        "install" => format!("hosts {hosts} get another version"),
-        "take_address" => format!("hosts {hosts} swap their addresses"),
-        "canary" => format!("a test rumor is due at members {hosts}"),
-        "register" | "withdraw" => format!("programs {hosts} {act} instances"),
-        verb => format!("members {hosts} {verb}"),
+        "crash" => does(HOST, ["falls silent", "fall silent"]),
+        "kill" => does(PROCESS, ["is killed", "are killed"]),
+        "freeze" => does(MACHINE, ["pauses", "pause"]),
+        "stop" => does(PROCESS, ["pauses", "pause"]),
+        "block" => format!("the packets of {} wait", all(PROCESS)),
+        "split" => format!("a partition cuts off {hosts}"),
+        "isolate" => does(HOST, ["is cut off from all others", "are cut off from all others"]),
+        "readdress" => does(HOST, ["gets a new address", "get new addresses"]),
+        "misadvertise" => does(MEMBER, ["advertises a wrong address", "advertise a wrong address"]),
+        "refuse" => format!("a firewall refuses packets to {hosts}"),
+        "clock_rate" => does(HOST, ["has a clock with a wrong rate", "have clocks with a wrong rate"]),
+        "clock_step" => does(HOST, ["has its clock set", "have their clocks set"]),
+        "disk_full" => does(HOST, ["has a full disk", "have full disks"]),
+        "lie" => does(MEMBER, ["sends forged gossip", "send forged gossip"]),
+        "install" => does(HOST, ["gets another version", "get another version"]),
+        "take_address" => format!("{hosts} swap their addresses"),
+        "canary" => format!("a test rumor is due at {}", all(MEMBER)),
+        verb @ ("register" | "withdraw") => {
+            does(PROGRAM, [&format!("{verb}s instances"), &format!("{verb} instances")])
+        }
+        verb => does(MEMBER, [&format!("{verb}s"), verb]),
     }
 }

@@ -36,6 +36,11 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// The precision of the time in which a partition is noticed.
 const PARTITION_STEP: Duration = Duration::from_millis(10);
 
+/// The IPv4 and UDP headers of a packet.
+const HEADER_BYTES: u64 = 28;
+/// What a cluster key adds to a gossip datagram. The packets of streams are counted with their encryption.
+const ENCRYPTION_BYTES: u64 = 20;
+
 /// What happened during a timeline without added crashes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LifeTrial {
@@ -43,6 +48,8 @@ pub(crate) struct LifeTrial {
     pub(crate) ejections: u64,
     /// What a member sent, as the mean over all members.
     pub(crate) bytes_per_s: f64,
+    /// The same in whole packets.
+    pub(crate) packet_bytes_per_s: f64,
 }
 
 /// The parts of a trial, in their order.
@@ -79,6 +86,14 @@ pub(crate) fn run(scenario: &Scenario, seed: u64, parts: TrialParts) -> Result<T
         }
         Ok(TrialResult { life, detections })
     })
+}
+
+/// Follows the timeline of `scenario` for this long, and adds no fault.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn life(scenario: &Scenario, seed: u64, lasts: Duration) -> Result<LifeTrial, String> {
+    with_joined_cluster(scenario, seed, |runner| runner.measure_life(lasts))
 }
 
 /// Splits the cluster into random halves, at a random moment `within` this time. Returns how soon all members had
@@ -141,8 +156,13 @@ impl Runner<'_> {
         self.advance(self.cluster.end.min(world.now() + lasts))?;
         let world = &self.cluster.world;
         let member_s = world.host_count() as f64 * lasts.as_secs_f64();
-        let bytes_per_s = (world.traffic() - traffic).bytes() as f64 / member_s;
-        Ok(LifeTrial { ejections: world.report_log().ejections() - ejections, bytes_per_s })
+        let sent = world.traffic() - traffic;
+        let packet_bytes = sent.bytes() + sent.packets() * HEADER_BYTES + sent.datagrams * ENCRYPTION_BYTES;
+        Ok(LifeTrial {
+            ejections: world.report_log().ejections() - ejections,
+            bytes_per_s: sent.bytes() as f64 / member_s,
+            packet_bytes_per_s: packet_bytes as f64 / member_s,
+        })
     }
 
     fn measure_crashes(&mut self, count: usize, apart: Duration) -> Result<Vec<Option<Duration>>, String> {

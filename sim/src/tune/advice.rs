@@ -7,9 +7,10 @@ use tidings_core::settings::SETTINGS;
 
 use super::calls::CallModel;
 use super::figures::TimingFigures;
-use super::measure::{first_pauses, rare_pauses};
+use super::measure::first_pauses;
 use super::search::TuneQuestion;
 use super::settings::{PauseSettings, TunedSettings};
+use super::small_cluster::smaller;
 use super::timing::ProbeTiming;
 use super::wishes::{Wish, WishLimits};
 use crate::link::Network;
@@ -118,7 +119,7 @@ impl TuneAdvice {
     ) -> Self {
         let scenario = answer.scenario(&question.scenario);
         let mut notes = Vec::from_iter(far_regions(&question.scenario.network()));
-        notes.extend(rare_pauses(&question.scenario));
+        notes.extend(about_smaller_cluster(question));
         notes.extend(about_first_pauses(question, &candidates));
         if question.scenario.tuning.has_detect_within() {
             notes.push(
@@ -194,6 +195,14 @@ impl TuneAdvice {
     pub(crate) fn answer_row(&self) -> &AdviceRow {
         self.candidates.iter().find(|row| row.is_answer).expect("the answer was measured, and a file is checked")
     }
+}
+
+fn about_smaller_cluster(question: &TuneQuestion) -> Option<String> {
+    let (small, all) = (smaller(&question.scenario)?.topology.nodes, question.scenario.topology.nodes);
+    Some(format!(
+        "Ejections were counted among {small} members, and scaled to {all}. Rows that the search only tried had their \
+         crashes among {small} too."
+    ))
 }
 
 /// Explains why a running cluster may show fewer ejections than the row of the settings in use.

@@ -18,7 +18,7 @@ const DAYS_PER_MONTH: f64 = HOURS_PER_MONTH / 24.0;
 pub(crate) struct CallModel {
     /// How often a host falls silent, in the whole cluster.
     pub(super) crashes_per_month: f64,
-    /// How much a simulated ejection counts: less than 1 if pauses were simulated more often than they come.
+    /// How much an ejection counts. It is below 1 only in files until 0.1.5, whose figures overstate rare pauses.
     pub(super) ejection_weight: f64,
 }
 
@@ -38,11 +38,8 @@ impl CallModel {
 
     /// Whether callers lose more with `figures` than with those `in_use`.
     pub(super) fn is_worse(self, figures: &TimingFigures, in_use: &TimingFigures) -> bool {
-        // It is not known which ejections come from the rare pauses, so both ends of the range count.
-        [self, Self { ejection_weight: 1.0, ..self }].into_iter().any(|model| {
-            let failed = |figures| model.failed_per_day(figures).unwrap_or(f64::INFINITY);
-            failed(figures) > failed(in_use)
-        })
+        let failed = |figures| self.failed_per_day(figures).unwrap_or(f64::INFINITY);
+        failed(figures) > failed(in_use)
     }
 
     /// The model in words, as lines for a terminal.

@@ -49,7 +49,7 @@ impl TuneAdvice {
     pub(super) fn relaxed_for(&self, row: &AdviceRow) -> Option<String> {
         let missed = self.wishes.stated().filter(|wish| row.figures.proven(*wish) > self.wishes.limit(*wish));
         let measured =
-            |wish| if wish == Wish::Ejections { row.figures.ejections_below() } else { row.figures.proven(wish) };
+            |wish| if wish == Wish::Ejections { row.figures.ejections_at_most() } else { row.figures.proven(wish) };
         let flags: Option<Vec<_>> = missed.map(|wish| wish.as_flag(measured(wish) * RELAXED_MARGIN)).collect();
         flags.filter(|flags| !flags.is_empty()).map(|flags| flags.join(" "))
     }

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::rare_pauses::RarePauseFigures;
 use super::wishes::{HOURS_PER_MONTH, Wish, WishLimits};
+use crate::run::trial::LifeTrial;
 
 /// Number of crashes from which the 99th percentile is stated. If more than one crash in a hundred were slower than the
 /// slowest of these, it would have shown with a probability of 95 % (1 - 0.99^300).
@@ -31,11 +33,17 @@ pub(crate) struct TimingFigures {
     /// For each partition, the milliseconds until all members had noticed it, or `None` if some never did.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) partitions_ms: Vec<Option<f64>>,
+    /// Without those of `rare_pauses`.
     pub(crate) ejections: u64,
-    /// The simulated time in which ejections were counted.
+    /// The time in which they were counted. An hour of a cluster with half of the members counts as half an hour.
     pub(crate) hours: f64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) rare_pauses: Vec<RarePauseFigures>,
     /// The mean over all members, in the run in which it was highest.
     pub(crate) bytes_per_s: f64,
+    /// The same in whole packets, with headers and encryption. Files until 0.1.5 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) packet_bytes_per_s: Option<f64>,
     /// Why a run with these settings did not reach its end.
     pub(crate) broken: Option<String>,
 }
@@ -46,11 +54,17 @@ impl TimingFigures {
         match wish {
             Wish::Detection if self.crashes == 0 => 0.0,
             Wish::Detection => self.detect_slowest_ms.unwrap_or(f64::INFINITY),
-            Wish::Ejections if self.ejections == 0 => 0.0,
-            Wish::Ejections => self.ejections as f64 / self.hours * HOURS_PER_MONTH,
+            Wish::Ejections => {
+                let of_rare = self.rare_pauses.iter().map(RarePauseFigures::ejections_per_month);
+                of_rare.fold(self.counted_ejections_per_month(), |sum, one| sum + one)
+            }
             Wish::Traffic => self.bytes_per_s,
             Wish::Partition => self.partition_times_ms().fold(0.0, f64::max),
         }
+    }
+
+    fn counted_ejections_per_month(&self) -> f64 {
+        if self.ejections == 0 { 0.0 } else { self.ejections as f64 / self.hours * HOURS_PER_MONTH }
     }
 
     pub(super) fn partition_mean_ms(&self) -> f64 {
@@ -85,9 +99,16 @@ impl TimingFigures {
         self.crashes >= CRASHES_FOR_P99 && (partitions == 0 || partitions >= PARTITIONS_FOR_P95)
     }
 
-    /// The rate of ejections per month that the true one is below, with 95 % confidence.
+    /// The rate per month that the true one is below, with 95 % confidence, without the ejections by rare pauses.
     pub(crate) fn ejections_below(&self) -> f64 {
         mean_below(self.ejections as f64) / self.hours * HOURS_PER_MONTH
+    }
+
+    /// The sum of the upper limits for those causes of ejections that had any.
+    pub(super) fn ejections_at_most(&self) -> f64 {
+        let counted = if self.ejections > 0 { self.ejections_below() } else { 0.0 };
+        let ejecting = self.rare_pauses.iter().filter(|pauses| pauses.ejections > 0);
+        ejecting.map(RarePauseFigures::ejections_below).fold(counted, |sum, one| sum + one)
     }
 
     /// The value that counts against a wish. Ejections count with their upper limit once they are confirmed. Runs
@@ -95,7 +116,7 @@ impl TimingFigures {
     pub(crate) fn proven(&self, wish: Wish) -> f64 {
         match wish {
             Wish::Detection => self.detect_p99_below_ms.unwrap_or_else(|| self.seen(wish)),
-            Wish::Ejections if self.ejections > 0 && self.has_percentile() => self.ejections_below(),
+            Wish::Ejections if self.has_percentile() => self.ejections_at_most(),
             _ => self.seen(wish),
         }
     }
@@ -110,7 +131,24 @@ impl TimingFigures {
         self.partitions_ms.extend(&other.partitions_ms);
         self.ejections += other.ejections;
         self.hours += other.hours;
-        self.bytes_per_s = self.bytes_per_s.max(other.bytes_per_s);
+        for (index, theirs) in other.rare_pauses.iter().enumerate() {
+            match self.rare_pauses.get_mut(index) {
+                Some(ours) => {
+                    ours.simulated += theirs.simulated;
+                    ours.ejections += theirs.ejections;
+                }
+                None => self.rare_pauses.push(*theirs),
+            }
+        }
+        if other.bytes_per_s > self.bytes_per_s {
+            self.bytes_per_s = other.bytes_per_s;
+            self.packet_bytes_per_s = other.packet_bytes_per_s;
+        }
+    }
+
+    pub(super) const fn set_traffic(&mut self, life: &LifeTrial) {
+        self.bytes_per_s = life.bytes_per_s;
+        self.packet_bytes_per_s = Some(life.packet_bytes_per_s);
     }
 
     pub(super) fn add_detections(&mut self, times: Vec<Option<Duration>>) {
@@ -132,7 +170,7 @@ impl TimingFigures {
 
 /// The upper limit for the mean of a Poisson distribution that gave `count`, with 95 % confidence, as approximated by
 /// Wilson and Hilferty (1931).
-fn mean_below(count: f64) -> f64 {
+pub(super) fn mean_below(count: f64) -> f64 {
     let count = count + 1.0;
     count * (1.0 - 1.0 / (9.0 * count) + 1.645 / (3.0 * count.sqrt())).powi(3)
 }

@@ -10,17 +10,25 @@ use tidings_core::detector::{DetectorMechanism, STALL_FIGURE_MAX};
 use toml::Spanned;
 
 use super::figures::{CRASHES_FOR_P99, PARTITIONS_FOR_P95, TimingFigures};
+use super::rare_pauses::{RarePauseFigures, RarePauseRun, take_rare};
+use super::small_cluster::{smaller, without_join};
 use super::wishes::WishLimits;
 use super::world::{PauseKind, is_steady};
-use crate::run::trial::{self, FIRST_CRASH_AFTER, LEARNING_MAX, TrialParts, TrialResult};
+use crate::run::trial::{self, FIRST_CRASH_AFTER, LEARNING_MAX, LifeTrial, TrialParts};
 use crate::scenario::Scenario;
-use crate::timeline::Step;
 use crate::units::Span;
 
 /// Number of crashes in the first measurement of each setting.
 const SURVEY_CRASHES: usize = 30;
 /// The same for partitions.
 const SURVEY_PARTITIONS: usize = 6;
+/// The same for each kind of rare pauses.
+const SURVEY_PAUSES: u32 = 30;
+/// The number of rare pauses in each measurement of a confirmation.
+const CONFIRMATION_PAUSES: u32 = 60;
+
+/// How long a confirmation measures the traffic of the whole cluster, if it has counted ejections in a smaller one.
+const WHOLE_TRAFFIC_FOR: Duration = Duration::from_secs(60);
 
 /// At most one member in this many crashes in a run, so that the cluster keeps about its size.
 const MEMBERS_PER_CRASH: usize = 4;
@@ -54,19 +62,42 @@ pub(super) struct TrialEffort {
     lives: usize,
     /// The least that each of them simulates: members times seconds.
     member_s: f64,
+    /// How many pauses of each rare kind each of them has.
+    rare_pauses: u32,
     crashes: usize,
+    /// Whether crashes and partitions happen among all members, even if a smaller cluster would do for the rest.
+    has_all_members: bool,
     first_seed: u64,
 }
 
 impl TrialEffort {
     /// The first, quick measurement of a setting.
     pub(super) const fn survey(first_seed: u64) -> Self {
-        Self { lives: 1, member_s: SURVEY_MEMBER_S, crashes: SURVEY_CRASHES, first_seed }
+        Self {
+            lives: 1,
+            member_s: SURVEY_MEMBER_S,
+            rare_pauses: SURVEY_PAUSES,
+            crashes: SURVEY_CRASHES,
+            has_all_members: false,
+            first_seed,
+        }
+    }
+
+    /// A quick measurement of a setting with which the answer is compared.
+    pub(super) const fn comparison(first_seed: u64) -> Self {
+        Self { has_all_members: true, ..Self::survey(first_seed) }
     }
 
     /// The measurement that an answer rests on.
     pub(super) const fn confirmation(first_seed: u64, lives: usize) -> Self {
-        Self { lives, member_s: CONFIRMATION_MEMBER_S, crashes: CRASHES_FOR_P99, first_seed }
+        Self {
+            lives,
+            member_s: CONFIRMATION_MEMBER_S,
+            rare_pauses: CONFIRMATION_PAUSES,
+            crashes: CRASHES_FOR_P99,
+            has_all_members: true,
+            first_seed,
+        }
     }
 }
 
@@ -84,33 +115,44 @@ pub(super) struct TrialPlan {
     /// The scenario in which ejections and traffic are measured, and how often it is run.
     life: Scenario,
     life_runs: usize,
+    /// The share of the user's members that `life` has.
+    share_of_members: f64,
+    /// For the pauses that `life` lacks.
+    rare_pauses: Vec<RarePauseRun>,
     /// The scenario to which crashes are added.
     crashes: Scenario,
-    crashes_per_run: usize,
     is_steady: bool,
-    /// Whether crashes follow in the run that has measured ejections, so that the members join only once.
-    shares_runs: bool,
+}
+
+/// One run, or for ejections one with frequent pauses and one for each rare kind.
+#[derive(Clone, Copy)]
+enum PlannedRun {
+    Life,
+    /// With `traffic_for`, the traffic is measured before the crashes.
+    Crashes {
+        count: usize,
+        traffic_for: Option<Duration>,
+    },
 }
 
 impl TrialPlan {
     pub(super) fn new(scenario: &Scenario, effort: TrialEffort) -> Self {
-        let members = scenario.topology.nodes;
         let is_steady = is_steady(scenario);
-        let (mut life, crashes) = (scenario.clone(), scenario.clone());
-        if is_steady {
-            life = with_frequent_pauses(scenario);
-            life.lasts = steady_life(&life, effort.member_s);
-        }
-        // Crashes are still measured with stall figures, because these delay the detection.
-        let has_first_pauses = first_pauses(scenario).next().is_some();
-        if has_first_pauses {
+        let mut life = without_join(smaller(scenario).unwrap_or_else(|| scenario.clone()));
+        // Crashes are measured with stall figures, because these delay the detection.
+        let crashes = if effort.has_all_members { without_join(scenario.clone()) } else { life.clone() };
+        if first_pauses(scenario).next().is_some() {
             ignore_stall_figures(&mut life);
         }
-        let member_s = members as f64 * life.lasts.0.as_secs_f64();
+        let share_of_members = life.topology.nodes as f64 / scenario.topology.nodes as f64;
+        let mut rare_pauses = Vec::new();
+        if is_steady {
+            rare_pauses = take_rare(&mut life, share_of_members, effort.rare_pauses);
+            life.lasts = steady_life(&life, effort.member_s);
+        }
+        let member_s = life.topology.nodes as f64 * life.lasts.0.as_secs_f64();
         let life_runs = effort.lives * (effort.member_s / member_s).round().clamp(1.0, LIFE_RUNS_MAX) as usize;
-        let crashes_per_run = (members / MEMBERS_PER_CRASH).max(1);
-        let shares_runs = is_steady && !has_first_pauses && rare_pauses(scenario).is_empty();
-        Self { effort, life, life_runs, crashes, crashes_per_run, is_steady, shares_runs }
+        Self { effort, life, life_runs, share_of_members, rare_pauses, crashes, is_steady }
     }
 
     /// Makes the runs, on all cores. Stops early once `wishes` are not met. `None` if the time was up before the end.
@@ -123,10 +165,15 @@ impl TrialPlan {
         while lives_left > 0 || figures.crashes < crashes_wanted {
             let lives = lives_left.min(self.life_runs.div_ceil(BATCHES));
             lives_left -= lives;
-            let batch: Vec<_> = self.batch(lives, crashes_wanted - figures.crashes).zip(&mut seeds).collect();
-            let run = |(trial, seed)| (!observer.is_over()).then(|| (seed, self.run(trial, seed, observer)));
+            let batch: Vec<_> = self.batch(lives, figures.crashes, crashes_wanted).zip(&mut seeds).collect();
+            let run = |(planned, seed)| (!observer.is_over()).then(|| (seed, self.run(planned, seed, observer)));
             let results: BTreeMap<_, _> = batch.into_iter().par_bridge().map(run).collect::<Option<_>>()?;
-            results.into_values().for_each(|result| self.add(result, &mut figures));
+            for result in results.into_values() {
+                match result {
+                    Ok(of_run) => figures.merge(&of_run),
+                    Err(what) => _ = figures.broken.get_or_insert(what),
+                }
+            }
             if figures.broken.is_some() || wishes.is_some_and(|wishes| !figures.is_promising(wishes)) {
                 break;
             }
@@ -160,29 +207,60 @@ impl TrialPlan {
         if self.is_steady { Duration::ZERO } else { self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER) }
     }
 
-    /// The next runs: `lives` that measure ejections, and some of the crashes that are still `wanted`.
-    fn batch(&self, lives: usize, wanted: usize) -> impl Iterator<Item = TrialParts> {
-        let in_batch = wanted.min(CRASHES_FOR_P99 / BATCHES);
-        let each = self.crashes_per_run;
-        let mut crashes = vec![0; if self.shares_runs { 0 } else { lives }];
-        crashes.extend((0..in_batch).step_by(each).map(|planned| (wanted - planned).min(each)));
-        crashes.resize(crashes.len().max(lives), 0);
-        crashes.into_iter().enumerate().map(move |(index, crashes)| TrialParts {
-            // Ejections count from the start of a run.
-            stall_to_learn: stall_to_learn(&self.crashes).filter(|_| index >= lives).unwrap_or_default(),
-            life: (index < lives).then_some(self.life.lasts.0),
-            crashes,
-            crashes_apart: self.faults_spread_over().div_f64(crashes.max(1) as f64),
-        })
+    /// The next runs: `lives` that measure ejections, and some of the crashes that are `wanted` and not yet `done`.
+    fn batch(&self, lives: usize, done: usize, wanted: usize) -> impl Iterator<Item = PlannedRun> {
+        let left = wanted - done;
+        let each = (self.crashes.topology.nodes / MEMBERS_PER_CRASH).max(1);
+        // Each ejection costs every member a datagram, so their traffic grows with the cluster.
+        let needs_traffic = done == 0 && wanted >= CRASHES_FOR_P99 && self.share_of_members < 1.0;
+        let crashes = (0..left.min(CRASHES_FOR_P99 / BATCHES)).step_by(each).map(move |planned| PlannedRun::Crashes {
+            count: (left - planned).min(each),
+            traffic_for: (needs_traffic && planned == 0).then_some(WHOLE_TRAFFIC_FOR),
+        });
+        std::iter::repeat_n(PlannedRun::Life, lives).chain(crashes)
     }
 
-    fn run(&self, parts: TrialParts, seed: u64, observer: &dyn TrialObserver) -> Result<TrialResult, String> {
-        let scenario = self.for_run(if parts.life.is_some() { &self.life } else { &self.crashes }, seed);
-        let result = trial::run(&scenario, seed, parts);
+    fn run(&self, planned: PlannedRun, seed: u64, observer: &dyn TrialObserver) -> Result<TimingFigures, String> {
+        let (figures, share) = match planned {
+            PlannedRun::Life => (self.run_life(seed), 1.0 / self.life_runs as f64),
+            PlannedRun::Crashes { count, traffic_for } => {
+                (self.run_crashes(count, traffic_for, seed), count as f64 / self.effort.crashes as f64)
+            }
+        };
         // Ejections and crashes each count as half of the work.
-        let of_lives = f64::from(parts.life.is_some()) / self.life_runs as f64;
-        observer.note_run(of_lives.midpoint(parts.crashes as f64 / self.effort.crashes as f64));
-        result
+        observer.note_run(share / 2.0);
+        figures
+    }
+
+    fn run_life(&self, seed: u64) -> Result<TimingFigures, String> {
+        let life = trial::life(&self.for_run(&self.life, seed), seed, self.life.lasts.0)?;
+        let mut figures = TimingFigures::default();
+        figures.ejections = life.ejections;
+        figures.hours = self.life.lasts.0.as_secs_f64() / 3_600.0 * self.share_of_members;
+        let mut traffic = life;
+        for rare in &self.rare_pauses {
+            let with_pauses = trial::life(&rare.scenario, seed, rare.scenario.lasts.0)?;
+            figures.rare_pauses.push(RarePauseFigures { ejections: with_pauses.ejections, ..rare.figures });
+            let added = |of: fn(&LifeTrial) -> f64| (of(&with_pauses) - of(&life)).max(0.0) * rare.true_share;
+            traffic.bytes_per_s += added(|trial| trial.bytes_per_s);
+            traffic.packet_bytes_per_s += added(|trial| trial.packet_bytes_per_s);
+        }
+        figures.set_traffic(&traffic);
+        Ok(figures)
+    }
+
+    fn run_crashes(&self, count: usize, traffic_for: Option<Duration>, seed: u64) -> Result<TimingFigures, String> {
+        let parts = TrialParts {
+            stall_to_learn: stall_to_learn(&self.crashes).unwrap_or_default(),
+            life: traffic_for,
+            crashes: count,
+            crashes_apart: self.faults_spread_over().div_f64(count as f64),
+        };
+        let result = trial::run(&self.for_run(&self.crashes, seed), seed, parts)?;
+        let mut figures = TimingFigures::default();
+        figures.add_detections(result.detections);
+        result.life.inspect(|life| figures.set_traffic(life));
+        Ok(figures)
     }
 
     fn for_run(&self, scenario: &Scenario, seed: u64) -> Scenario {
@@ -192,20 +270,6 @@ impl TrialPlan {
             shift_pauses(&mut scenario, seed);
         }
         scenario
-    }
-
-    fn add(&self, result: Result<TrialResult, String>, figures: &mut TimingFigures) {
-        match result {
-            Ok(TrialResult { life, detections }) => {
-                figures.add_detections(detections);
-                if let Some(life) = life {
-                    figures.ejections += life.ejections;
-                    figures.hours += self.life.lasts.0.as_secs_f64() / 3_600.0;
-                    figures.bytes_per_s = figures.bytes_per_s.max(life.bytes_per_s);
-                }
-            }
-            Err(what) => _ = figures.broken.get_or_insert(what),
-        }
     }
 }
 
@@ -235,52 +299,12 @@ fn shift_pauses(scenario: &mut Scenario, seed: u64) {
 
 /// The longest pause of a steady timeline that is short and frequent enough for the members to learn it.
 fn stall_to_learn(scenario: &Scenario) -> Option<Duration> {
+    if !is_steady(scenario) {
+        return None;
+    }
     let pauses = scenario.timeline.iter().filter_map(|step| step.get_ref().lasts.zip(step.get_ref().every));
     let learnable = pauses.filter(|(lasts, every)| lasts.0 <= STALL_FIGURE_MAX && every.0 < LEARNING_MAX);
-    learnable.map(|(lasts, _)| lasts.0).max().filter(|_| is_steady(scenario))
-}
-
-/// How often the rarest pause comes, as a share of how often it is simulated.
-pub(super) fn true_share_of_pauses(scenario: &Scenario) -> f64 {
-    let simulated = with_frequent_pauses(scenario);
-    let steps = scenario.timeline.iter().zip(&simulated.timeline).filter(|_| is_steady(scenario));
-    let periods = steps.filter_map(|(given, simulated)| given.get_ref().every.zip(simulated.get_ref().every));
-    periods.map(|(given, simulated)| simulated.0.div_duration_f64(given.0)).fold(1.0, f64::min)
-}
-
-/// The longest time between two pauses in a steady timeline with which a run has enough of them.
-fn pauses_apart_max(scenario: &Scenario) -> Span {
-    Span::from_secs((LIFE_MEMBER_S_MAX / LIFE_REPEATS / scenario.topology.nodes as f64).ceil() as u64)
-}
-
-/// A steady timeline in which rare pauses come more often, so that a run has enough of them.
-fn with_frequent_pauses(scenario: &Scenario) -> Scenario {
-    let apart_max = pauses_apart_max(scenario);
-    let mut scenario = scenario.clone();
-    for step in scenario.timeline.iter_mut().map(Spanned::get_mut) {
-        let Some((every, lasts)) = step.every.zip(step.lasts) else { continue };
-        let every = every.min(apart_max.max(Span(lasts.0 * 2)));
-        step.every = Some(every);
-        step.at = step.at.min(every);
-    }
-    scenario
-}
-
-/// Says which pauses are simulated more often than the scenario has them.
-pub(super) fn rare_pauses(scenario: &Scenario) -> Vec<String> {
-    let simulated = with_frequent_pauses(scenario);
-    let steps = scenario.timeline.iter().zip(&simulated.timeline).filter(|_| is_steady(scenario));
-    let note = |(given, simulated): (&Spanned<Step>, &Spanned<Step>)| {
-        let (lasts, given, simulated) = (given.get_ref().lasts?, given.get_ref().every?, simulated.get_ref().every?);
-        (given != simulated).then(|| {
-            format!(
-                "A pause of {lasts} comes every {given} in the cluster. That is too rare to measure, so it was \
-                 simulated every {simulated}, and its ejections count more than they would. For the failed calls, all \
-                 ejections are scaled back."
-            )
-        })
-    };
-    steps.filter_map(note).collect()
+    learnable.map(|(lasts, _)| lasts.0).max()
 }
 
 /// How long a steady timeline is simulated in one run of at least `member_s` members times seconds.
@@ -290,21 +314,4 @@ fn steady_life(scenario: &Scenario, member_s: f64) -> Span {
     let rarest_s = rarest.0.as_secs_f64();
     let repeated = (rarest_s * LIFE_REPEATS).min(LIFE_MEMBER_S_MAX / members).max(rarest_s * 2.0);
     Span::from_secs(repeated.max(member_s / members).max(LIFE_S_MIN).ceil() as u64)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pause_that_is_too_rare_for_a_run_comes_more_often_and_is_named() {
-        let text = "lasts = \"24h\"\n[topology]\nnodes = 200\n\
-            [[timeline]]\nat = \"12h\"\nevery = \"24h\"\nlasts = \"10s\"\nfreeze = \"any 3\"\n";
-        let scenario = Scenario::parse(text, "night").expect("it is valid");
-        let life = TrialPlan::new(&scenario, TrialEffort::survey(1)).life;
-        let step = life.timeline[0].get_ref();
-        assert!(step.at.0 + step.every.expect("it is repeated").0 * 20 < life.lasts.0, "{}", life.to_toml());
-        assert!(rare_pauses(&scenario)[0].contains("every 24h in the cluster"));
-        assert!((true_share_of_pauses(&scenario) * 86_400.0 - 84.0).abs() < 0.1);
-    }
 }

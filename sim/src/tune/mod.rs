@@ -7,6 +7,8 @@
 //! | `timing` | the intervals and timeouts that are tried |
 //! | `settings` | these together with the pauses that are waited out |
 //! | `measure` | the runs with one interval and timeout |
+//! | `small_cluster` | the smaller cluster in which most runs are made |
+//! | `rare_pauses` | the runs for pauses that are too rare to wait for |
 //! | `figures` | what these runs gave, and what that proves |
 //! | `calls` | the calls that fail with such figures |
 //! | `safety` | the checks of correctness from the library of scenarios |
@@ -21,9 +23,11 @@ mod choices;
 mod figures;
 mod measure;
 mod progress;
+mod rare_pauses;
 mod safety;
 mod search;
 mod settings;
+mod small_cluster;
 mod text;
 mod timing;
 mod wishes;

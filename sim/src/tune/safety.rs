@@ -1,5 +1,10 @@
 //! Checks settings against the short scenarios of the library, because the user's wishes do not say what may happen
 //! when a link is cut or a member returns. Only correctness counts here. The wishes say how soon things must happen.
+//!
+//! A test makes these checks for the usual range of settings, so `tune` makes them only for others.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use rayon::prelude::*;
 use tidings_core::node::Tuning;
@@ -24,6 +29,30 @@ const CORRECTNESS_FIGURES: &[&str] = &[
 
 /// The time that a cluster gets to join and to converge, if its scenario allows less.
 const PATIENCE: Span = Span::from_secs(600);
+
+/// The ranges that the test covers, in milliseconds.
+const TESTED_INTERVALS: RangeInclusive<u64> = 200..=3_000;
+const TESTED_TIMEOUTS: RangeInclusive<u64> = 80..=400;
+const TESTED_MACHINE_PAUSES: RangeInclusive<u64> = 0..=3_000;
+const TESTED_PROCESS_PAUSES: RangeInclusive<u64> = 900..=3_000;
+
+/// Whether the settings that `tune` changes are within the tested ranges, and all others have their defaults.
+pub(super) fn is_tested(tuning: &Tuning) -> bool {
+    let detector = &tuning.detector;
+    let values = [detector.probe_interval, detector.probe_timeout, detector.machine_pause, detector.process_pause];
+    let ranges = [TESTED_INTERVALS, TESTED_TIMEOUTS, TESTED_MACHINE_PAUSES, TESTED_PROCESS_PAUSES];
+    let is_within = |(value, range): (&Duration, RangeInclusive<u64>)| range.contains(&(value.as_millis() as u64));
+    values.iter().zip(ranges).all(is_within) && *tuning == defaults_with(values)
+}
+
+fn defaults_with([probe_interval, probe_timeout, machine_pause, process_pause]: [Duration; 4]) -> Tuning {
+    let mut tuning = Tuning::default();
+    tuning.detector.probe_interval = probe_interval;
+    tuning.detector.probe_timeout = probe_timeout;
+    tuning.detector.machine_pause = machine_pause;
+    tuning.detector.process_pause = process_pause;
+    tuning
+}
 
 /// The short scenarios of the library, without their time limits.
 pub(super) fn scenarios() -> Vec<(&'static str, Scenario)> {
@@ -56,7 +85,9 @@ pub(super) fn check(
         if observer.is_over() {
             return Some(None);
         }
-        let what = failure(scenario, tuning).filter(|_| failure(scenario, in_use).is_none());
+        let what = failure(scenario, tuning);
+        let is_worse = what.is_some() && failure(scenario, in_use).is_none();
+        let what = if is_worse { what } else { None };
         observer.note_run(1.0 / scenarios.len() as f64);
         what.map(|what| Some(Err(format!("the scenario {name} fails with seed {seed}: {what}"))))
     });
@@ -90,6 +121,47 @@ mod tests {
         let one: Vec<_> = scenarios().into_iter().filter(|(other, _)| *other == name).collect();
         assert_eq!(one.len(), 1, "{name} is a short scenario");
         check(&one, (settings, in_use), 1, &Patient).expect("there is time")
+    }
+
+    /// Each corner of the tested ranges, and each interval and timeout between them that `tune` tries.
+    fn tested_settings() -> Vec<[u64; 4]> {
+        let ranges = [TESTED_INTERVALS, TESTED_TIMEOUTS, TESTED_MACHINE_PAUSES, TESTED_PROCESS_PAUSES];
+        let end = |corner: usize, at: usize| *if corner >> at & 1 == 0 { ranges[at].start() } else { ranges[at].end() };
+        let corners = (0..16).map(|corner| std::array::from_fn(|at| end(corner, at)));
+        let between = [
+            [300, 300, 1_000, 900],
+            [400, 200, 0, 1_500],
+            [450, 80, 400, 900],
+            [450, 80, 2_000, 900],
+            [600, 150, 0, 2_000],
+            [800, 100, 1_500, 900],
+            [1_000, 80, 0, 900],
+            [1_500, 150, 800, 2_500],
+            [2_000, 200, 0, 900],
+        ];
+        corners.chain(between).collect()
+    }
+
+    #[test]
+    #[ignore = "takes minutes; `.ci/full tune-safe` runs it"]
+    fn the_tested_ranges_are_safe() {
+        let all = scenarios();
+        let failure = |values: [u64; 4]| {
+            let tuning = defaults_with(values.map(Duration::from_millis));
+            assert!(is_tested(&tuning), "{values:?}");
+            let result = check(&all, (&tuning, &Tuning::default()), 1, &Patient).expect("there is time");
+            result.err().map(|what| format!("{values:?}: {what}"))
+        };
+        let failures: Vec<_> = tested_settings().into_iter().filter_map(failure).collect();
+        assert!(failures.is_empty(), "{failures:#?}");
+    }
+
+    #[test]
+    fn settings_beyond_the_tested_ranges_are_checked_at_each_call() {
+        assert!(is_tested(&Tuning::default()) && is_tested(&tuning(&["probe_interval=1s", "machine_pause=2s"])));
+        for other in ["probe_interval=4s", "probe_timeout=40ms", "machine_pause=4s", "probe_attempts=1"] {
+            assert!(!is_tested(&tuning(&[other])), "{other}");
+        }
     }
 
     #[test]

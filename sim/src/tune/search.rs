@@ -13,7 +13,7 @@ use tidings_core::settings::estimate::{Conditions, Estimate};
 use super::advice::{AdviceRow, NearestSettings, SearchLimit, SearchResult, TuneAdvice};
 use super::calls::CallModel;
 use super::figures::TimingFigures;
-use super::measure::{TrialEffort, TrialObserver as _, TrialPlan, true_share_of_pauses};
+use super::measure::{TrialEffort, TrialObserver as _, TrialPlan};
 use super::progress::SearchProgress;
 use super::safety;
 use super::settings::TunedSettings;
@@ -56,13 +56,15 @@ pub struct TuneQuestion {
     pub ranking: Option<WishRanking>,
     /// How often a host falls silent, in the whole cluster. It weighs slow detection against needless ejections.
     pub crashes_per_month: f64,
+    /// Whether to measure the settings around the answer too, for plots. They do not change an answer.
+    pub has_neighbours: bool,
 }
 
 impl TuneQuestion {
     /// The default of [`candidates`](Self::candidates).
     pub const CANDIDATES: u16 = 60;
     /// The default of [`seeds`](Self::seeds).
-    pub const SEEDS: u16 = 8;
+    pub const SEEDS: u16 = 2;
 
     /// A question with the usual thoroughness.
     pub fn new(scenario: Scenario, wishes: TuneRequirements) -> Self {
@@ -75,6 +77,7 @@ impl TuneQuestion {
             from: 1,
             ranking: None,
             crashes_per_month: CallModel::default().crashes_per_month,
+            has_neighbours: true,
         }
     }
 
@@ -86,7 +89,7 @@ impl TuneQuestion {
     }
 
     pub(super) fn call_model(&self) -> CallModel {
-        CallModel { crashes_per_month: self.crashes_per_month, ejection_weight: true_share_of_pauses(&self.scenario) }
+        CallModel { crashes_per_month: self.crashes_per_month, ..CallModel::default() }
     }
 }
 
@@ -102,7 +105,7 @@ pub fn advise(question: &TuneQuestion, shows: bool, is_over: &(dyn Fn() -> bool 
     }
     let mut search = TimingSearch::new(question, SearchProgress::new(shows, is_over));
     let in_use = search.candidates[0];
-    let advice = match search.survey(&[in_use]) {
+    let advice = match search.survey(&[in_use], TrialEffort::comparison(question.from)) {
         Err(SearchCutShort) => Err("the time was up before the first run ended; --time-max allows more".to_owned()),
         Ok(()) => match &search.tried[&in_use].figures.broken {
             Some(what) => Err(format!("the scenario cannot be run with the settings in use: {what}")),
@@ -185,8 +188,10 @@ impl<'a> TimingSearch<'a> {
             }
             Err(SearchCutShort) => (SearchResult::CutShort, in_use),
         };
-        // The answer stands even if there is no time left to show its neighbours.
-        let _ = self.survey(&answer.neighbours(&self.candidates));
+        if self.question.has_neighbours || verdict == SearchResult::Conflict {
+            // The answer stands even if there is no time left to show its neighbours.
+            let _ = self.survey(&answer.neighbours(&self.candidates), TrialEffort::comparison(self.question.from));
+        }
         // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
         if verdict == SearchResult::Conflict && self.tried.values().any(|tried| tried.may_meet(&wishes)) {
             return self.advice();
@@ -297,7 +302,7 @@ impl<'a> TimingSearch<'a> {
             if self.tried.contains_key(&settings) {
                 return Ok(Some(settings));
             }
-            self.survey(&[settings])?;
+            self.survey(&[settings], TrialEffort::survey(self.question.from))?;
         }
         Ok(None)
     }
@@ -340,14 +345,14 @@ impl<'a> TimingSearch<'a> {
                 if usual_ms.is_infinite() && share < 1.0 { 0.0 } else { usual_ms * share }
             }
             // More patience may end all ejections, and the traffic that they cause.
-            Wish::Ejections | Wish::Traffic if is_more_patient && tried.figures.ejections > 0 => 0.0,
+            Wish::Ejections | Wish::Traffic if is_more_patient && tried.figures.seen(Wish::Ejections) > 0.0 => 0.0,
             // Fewer heartbeats notice fewer pauses and send less, at best in proportion.
             Wish::Ejections | Wish::Traffic => tried.figures.proven(wish) * heartbeats_left,
         }
     }
 
     /// Measures settings quickly and side by side, except those that were measured already.
-    fn survey(&mut self, all: &[TunedSettings]) -> Result<(), SearchCutShort> {
+    fn survey(&mut self, all: &[TunedSettings], effort: TrialEffort) -> Result<(), SearchCutShort> {
         let mut untried: Vec<_> = all.iter().copied().filter(|settings| !self.tried.contains_key(settings)).collect();
         untried.dedup();
         let wanted = self.tried.len() + untried.len();
@@ -358,7 +363,7 @@ impl<'a> TimingSearch<'a> {
             _ => self.progress.begin(format!("trying {} settings", untried.len()), untried.len()),
         }
         let measure = |settings: TunedSettings| {
-            let figures = self.measure(settings, TrialEffort::survey(self.question.from), None).ok()?;
+            let figures = self.measure(settings, effort, None).ok()?;
             Some((settings, TriedTiming::new(figures, None)))
         };
         let measured: Vec<_> = untried.into_par_iter().with_max_len(1).filter_map(measure).collect();
@@ -390,12 +395,13 @@ impl<'a> TimingSearch<'a> {
         if !self.tried[&settings].figures.meets(wishes) {
             return Ok(false);
         }
-        if settings == self.candidates[0] || self.tried[&settings].safety == Some(Ok(())) {
+        let tuning = settings.tuning(&self.in_use);
+        let is_known_safe = safety::is_tested(&tuning) || self.tried[&settings].safety == Some(Ok(()));
+        if settings == self.candidates[0] || is_known_safe {
             return Ok(true);
         }
         self.progress.begin(format!("checking {settings}"), 1);
-        let tunings = (&settings.tuning(&self.in_use), &self.in_use);
-        let safety = safety::check(&safety::scenarios(), tunings, self.question.from, &self.progress);
+        let safety = safety::check(&safety::scenarios(), (&tuning, &self.in_use), self.question.from, &self.progress);
         let safety = safety.ok_or(SearchCutShort)?;
         let is_safe = safety.is_ok();
         self.tried.entry(settings).and_modify(|tried| tried.safety = Some(safety));

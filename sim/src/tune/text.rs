@@ -3,6 +3,8 @@
 use std::fmt;
 
 use super::advice::{AdviceRow, SearchLimit, SearchResult, TuneAdvice};
+use super::figures::TimingFigures;
+use super::rare_pauses::RarePauseFigures;
 use super::wishes::Wish;
 use crate::units::Span;
 
@@ -74,12 +76,7 @@ impl TuneAdvice {
                     };
                     (value, format!("mean {mean}; {} crashes, {enough}", figures.crashes))
                 }
-                Wish::Ejections => {
-                    let minutes = figures.hours * 60.0;
-                    let below = wish.written(figures.ejections_below());
-                    let count = figures.ejections;
-                    (seen, format!("{count} in {minutes:.0} minutes, so below {below} with 95 % confidence"))
-                }
+                Wish::Ejections => (seen, basis_of_ejections(figures)),
                 Wish::Partition => {
                     let value = match figures.seen(wish) {
                         f64::INFINITY => "a partition was never noticed by all".to_owned(),
@@ -89,9 +86,13 @@ impl TuneAdvice {
                     let mean = wish.written(figures.partition_mean_ms());
                     (value, format!("mean {mean}; {} partitions, {enough}", figures.partitions_ms.len()))
                 }
-                Wish::Traffic => (seen, "UDP payload, without encryption".to_owned()),
+                Wish::Traffic => match figures.packet_bytes_per_s.map(|bytes| wish.written(bytes)) {
+                    Some(whole) => (seen, format!("UDP payload; {whole} with IP and UDP headers and encryption")),
+                    None => (seen, "UDP payload, without encryption".to_owned()),
+                },
             };
-            (wish.name(), vec![format!("{value} ({missed}wish: {limit})"), basis])
+            let first = format!("{value} ({missed}wish: {limit})");
+            (wish.name(), [first].into_iter().chain(basis.lines().map(str::to_owned)).collect())
         });
         lines.collect()
     }
@@ -135,7 +136,10 @@ impl TuneAdvice {
     /// The price of the settings that the search found, against the settings in use.
     fn cost(&self, row: &AdviceRow) -> Option<String> {
         let is_found = row.is_withheld || (row.is_answer && !row.is_in_use);
-        let in_use = self.candidates.iter().find(|other| other.is_in_use).filter(|_| is_found)?;
+        if !is_found {
+            return None;
+        }
+        let in_use = self.candidates.iter().find(|other| other.is_in_use)?;
         let cost = format!("Failed calls: {}, against {} in use.", row.failed_calls(), in_use.failed_calls());
         if row.is_withheld {
             return Some(format!("Not offered: {}. {cost}", row.settings()));
@@ -202,6 +206,21 @@ impl TuneAdvice {
         cells.push(notes.iter().find(|(is_so, _)| *is_so).map_or("", |(_, note)| note).to_owned());
         cells
     }
+}
+
+/// A line for each kind of rare pauses, and one for all other causes.
+fn basis_of_ejections(figures: &TimingFigures) -> String {
+    let at_most = |rate| format!("so at most {} with 95 % confidence", Wish::Ejections.written(rate));
+    let of_rare = figures.rare_pauses.iter().map(|pauses| {
+        let RarePauseFigures { ejections, simulated, lasts, .. } = pauses;
+        format!("{ejections} in {simulated} pauses of {lasts}, {}\n", at_most(pauses.ejections_below()))
+    });
+    let otherwise = if figures.rare_pauses.is_empty() { "" } else { "otherwise " };
+    let minutes = figures.hours * 60.0;
+    let time = if minutes < 2.0 { format!("{:.0} seconds", minutes * 60.0) } else { format!("{minutes:.0} minutes") };
+    let below = Wish::Ejections.written(figures.ejections_below());
+    let others = format!("{otherwise}{} in {time}, so below {below} with 95 % confidence", figures.ejections);
+    of_rare.chain([others]).collect()
 }
 
 pub(crate) fn toml_line(name: &str, value: &str) -> String {

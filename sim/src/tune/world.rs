@@ -63,6 +63,11 @@ impl PauseKind {
     }
 }
 
+/// How many random members a step pauses. `None` for any other step.
+pub(super) fn paused_at_random(step: &Step) -> Option<usize> {
+    step.freeze.as_ref().or(step.block.as_ref())?.random_count()
+}
+
 /// How long and how often each member stands still. As text: `400ms/100s`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Pauses {
