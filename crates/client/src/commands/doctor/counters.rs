@@ -70,7 +70,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
     };
     let lately = stats.earlier.as_ref().map(|earlier| format!("in the last {}", age(earlier.ago_ms)));
     let lately = lately.as_deref().unwrap_or("since the start");
-    let cut_link = report.has_suspects.then_some(CUT_LINK_CAUSE);
+    let cut_link = report.has_cut_link.then_some(CUT_LINK_CAUSE);
     let answered = stats.stats.get("probes_answered_permille").copied();
     match answered {
         None => {}

@@ -28,14 +28,15 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
     if by_state.is_empty() {
         report.ok("members", format!("all {reachable} are reachable"));
     }
-    report.has_suspects = by_state.contains_key("suspect");
+    report.has_cut_link = by_state.contains_key("suspect") && reachable > 1;
     report.is_only_member = reachable == 1;
     report.unreachable = members.members.iter().filter(|member| member.state == MemberState::Unreachable).count();
     for (state, names) in by_state {
         let first = names.first().map(String::as_str).unwrap_or_default();
         let (result, next) = match state {
             "restarting" => (Grade::Warn, format!("wait until {first} is back before you restart another agent")),
-            "suspect" => (Grade::Warn, advice_on_cut_link(first)),
+            "suspect" if report.has_cut_link => (Grade::Warn, advice_on_cut_link(first)),
+            "suspect" => (Grade::Warn, format!("tidings explain {first}: others may still reach it")),
             "down" => (Grade::Wrong, format!("start it again; if it is gone for good, tidings forget {first}")),
             _ => (Grade::Wrong, format!("tidings explain {first}; if it is gone for good, tidings forget {first}")),
         };

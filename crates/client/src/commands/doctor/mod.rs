@@ -87,8 +87,8 @@ pub(super) struct DoctorReport {
     findings: Vec<Value>,
     /// The number of unreachable members. Other checks ignore these members, because they are reported already.
     unreachable: usize,
-    /// Whether a member is suspect. A cut link to it also explains lost probes and failed streams.
-    has_suspects: bool,
+    /// Whether a member is suspect while others answer. That also explains lost probes and failed streams.
+    has_cut_link: bool,
     /// Whether the agent is the only reachable member.
     is_only_member: bool,
     has_data_dir: bool,

@@ -40,7 +40,12 @@ fn members_that_are_not_reachable_are_named_with_what_to_do() {
 #[test]
 fn a_cut_link_is_the_likely_cause_of_a_suspect_member_and_of_its_lost_probes_and_streams() {
     let mut report = DoctorReport::default();
-    about_members(&mut report, &list(&[json!({ "member": "b", "state": "suspect" })]));
+    let members = [("a", "reachable"), ("b", "suspect"), ("c", "reachable")];
+    let members = members.map(|(name, state)| json!({ "member": name, "state": state }));
+    about_members(&mut report, &list(&members[..2]));
+    assert!(!report.has_cut_link, "an agent that reaches no other member is isolated");
+    report = DoctorReport::default();
+    about_members(&mut report, &list(&members));
     let stats = json!({ "probes_sent": 9, "probes_answered_permille": 800, "stream_handshakes_failed": 2 });
     about_stats(&mut report, &counters(stats));
     let warnings = report.findings.iter().filter(|finding| text(finding, "/result") == "warn");
