@@ -381,10 +381,12 @@ impl Selector {
             service.all().iter().filter(|o| is_of_group(o.instance.group.as_deref())).filter(wanted).collect()
         };
         let found = self.choose(&of(&|group| self.takes_group(group)));
-        if !found.localities.is_empty() || !self.or_default_group || self.takes_group(None) {
+        if found.has_healthy() || !self.or_default_group || self.takes_group(None) {
             return found;
         }
-        Selection { is_default_group: true, ..self.choose(&of(&|group| group.is_none())) }
+        let of_default = Selection { is_default_group: true, ..self.choose(&of(&|group| group.is_none())) };
+        let has_only_suspects = service.kept().is_none() && self.healthy_ratio_min == 0.0;
+        if found.localities.is_empty() || (has_only_suspects && of_default.has_healthy()) { of_default } else { found }
     }
 
     /// Selects from `able`, the instances that match and serve. The healthy ones in near zones come first. Those in
@@ -422,6 +424,12 @@ impl Selector {
         let instances: Vec<ServiceInstance> = able.iter().copied().filter(|o| o.is_healthy()).cloned().collect();
         let takes = instances.len() as f64 / (able.len() as f64 * self.near_ratio_min);
         (instances.len() >= healthy_min).then(|| Locality { instances, share: takes.min(left) })
+    }
+}
+
+impl Selection {
+    fn has_healthy(&self) -> bool {
+        self.localities.iter().any(|locality| locality.instances.len() > self.stale)
     }
 }
 
@@ -504,7 +512,7 @@ mod tests {
         fleet.member(2, MemberState::Suspect);
         let found = vip.select(&fleet.service());
         assert_eq!((ids(&found), found.is_default_group), (vec!["plain"], true));
-        assert!(select(&Selector::new().group("vip"), &fleet).is_empty());
+        assert_eq!(select(&Selector::new().group("vip"), &fleet), ["vip"], "no other instance can take these calls");
         fleet.member(2, MemberState::Reachable);
         assert_eq!(select(&vip, &fleet), ["vip"]);
     }

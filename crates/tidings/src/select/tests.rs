@@ -410,7 +410,7 @@ fn an_error_tells_apart_what_is_wrong_and_why_each_is_out() {
          0002 (no tag \"gold\"), vip (another group)"
     );
     fleet.status(0, InstanceStatus::Maintenance("disk".into()));
-    fleet.member(1, MemberState::Suspect);
+    fleet.member(1, MemberState::Unreachable);
     // Some time passes between the two losses. If both instances were lost at once, the view would keep them.
     fleet.view().set_time(Time::ZERO + DROP_WINDOW * 2);
     fleet.member(2, MemberState::Down);
@@ -418,7 +418,7 @@ fn an_error_tells_apart_what_is_wrong_and_why_each_is_out() {
     assert_eq!(
         error.to_string(),
         "no instance is healthy: \"web\", 4 known: vip (another group), 0000 (it is maintenance:disk), \
-         0001 (its member is suspect), 0002 (its member is down)"
+         0001 (its member is unreachable), 0002 (its member is down)"
     );
     fleet.view().set_isolated(true);
     assert_eq!(all.pick().unwrap_err(), PickError::Isolated);
