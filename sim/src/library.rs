@@ -161,6 +161,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("zones-apart", include_str!("../scenarios/zones-apart.toml")),
     ("zones-apart-long", include_str!("../scenarios/zones-apart-long.toml")),
     ("zones-cut", include_str!("../scenarios/zones-cut.toml")),
+    ("zones-cut-briefly", include_str!("../scenarios/zones-cut-briefly.toml")),
 ];
 
 /// The text of a scenario of the library.
@@ -227,6 +228,7 @@ const FOR_DEFAULT_SETTINGS: &[(&str, &str)] = &[
 const FOR_ONE_MECHANISM: &[&str] = &[
     "address-returns",
     "all-frozen",
+    "any-link-cut",
     "cut-while-joining",
     "frozen-a-little-longer",
     "isolated-traffic",
@@ -236,6 +238,8 @@ const FOR_ONE_MECHANISM: &[&str] = &[
     "mute-member",
     "seed-restart-slow-members",
     "three-left",
+    "zones-cut",
+    "zones-cut-briefly",
 ];
 
 /// The short scenarios of the library. `tidings-sim tune` recommends only settings with which these scenarios pass. The

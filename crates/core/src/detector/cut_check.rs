@@ -72,9 +72,9 @@ impl CutChecks {
         self.open.entry(peer.id).or_insert(check);
     }
 
-    /// The number of checks that still send probes.
-    pub(super) fn probing_len(&self) -> usize {
-        self.open.values().filter(|check| !check.is_complete).count()
+    /// The number of checks that are under way.
+    pub(super) fn len(&self) -> usize {
+        self.open.len()
     }
 
     /// Returns when the pause ends. A check outlasts the stalls of this process, so it knows when the silence began.
@@ -165,6 +165,9 @@ impl CutCheck {
         self.unanswered += 1;
         let needed = prober.answer_ratio.lost_in_a_row(CUT_BY_CHANCE, CUT_PROBES_MIN, CUT_PROBES_MAX);
         self.is_complete = self.unanswered >= usize::from(needed);
-        self.next_at = now + if self.is_complete { self.timeout } else { self.timeout / PROBES_PER_TIMEOUT };
+        // A link check probes for all of its time. Otherwise an outage of a moment would decide it, long after its end.
+        let spread_over = if self.is_link_check { self.allowed_pause } else { Duration::ZERO };
+        let gap = (self.timeout / PROBES_PER_TIMEOUT).max(spread_over / u32::from(CUT_PROBES_MIN - 1));
+        self.next_at = now + if self.is_complete { self.timeout } else { gap };
     }
 }

@@ -7,8 +7,8 @@ use crate::membership::NodeId;
 use crate::membership::roster::Roster;
 use crate::time::Time;
 
-/// How many links are probed at once. A working link costs one probe, and a cut one 16 probes in about 0.3 s.
-pub(super) const LINK_CHECKS_AT_ONCE: usize = 4;
+/// How many links are checked at once. A working link costs one probe, and a cut one three a second.
+pub(super) const LINK_CHECKS_AT_ONCE: usize = 64;
 
 /// The least time between the beginnings of two searches.
 const SEARCH_EVERY_MIN: Duration = Duration::from_secs(30);

@@ -387,8 +387,7 @@ impl Detector {
 
     /// A member that is overloaded or cut off from all would find every link cut.
     fn may_check_link(&self) -> bool {
-        let has_room = self.cut_checks.probing_len() < LINK_CHECKS_AT_ONCE;
-        has_room && !self.health().is_poor() && !self.connectivity().is_cut_off()
+        self.cut_checks.len() < LINK_CHECKS_AT_ONCE && !self.health().is_poor() && !self.connectivity().is_cut_off()
     }
 
     fn check_link(&mut self, now: Time, id: NodeId, roster: &Roster) {
