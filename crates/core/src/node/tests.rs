@@ -786,3 +786,20 @@ fn a_join_over_a_slow_link_asks_for_less_and_gets_all_records() {
     assert!(nodes.node(4).record_bytes() > 1_500_000);
     assert_eq!(nodes.node(4).owners_larger_than(500_000).count(), 3);
 }
+
+#[test]
+fn a_joining_member_sends_its_seed_nothing_but_the_request() {
+    let mut seed = Node::new(config(1, 1, &[]), Time::ZERO);
+    let mut joiner = Node::new(config(2, 1, &[1]), Time::ZERO);
+    let step = |node: &mut Node, at_ms: u64, input: Input<'_>| {
+        let mut out = Outbox::default();
+        node.handle(Duration::from_millis(at_ms).into(), input, &mut out).expect("it is valid");
+        out
+    };
+    step(&mut seed, 0, Input::Wake);
+    let hello = step(&mut joiner, 0, Input::Wake).datagrams.remove(0);
+    let answer = step(&mut seed, 0, Input::Datagram { from: addr(2), bytes: &hello.bytes }).datagrams.remove(0);
+    let asking = step(&mut joiner, 1, Input::Datagram { from: addr(1), bytes: &answer.bytes });
+    assert_eq!((asking.requests.len(), asking.datagrams.len()), (1, 0));
+    assert!(step(&mut joiner, 3, Input::Wake).datagrams.is_empty());
+}
