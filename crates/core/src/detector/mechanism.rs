@@ -38,7 +38,6 @@ pub enum DetectorMechanism {
     FewSuspicions,
     FailureLimit,
     PartitionHold,
-    LateReports,
 }
 
 #[cfg(feature = "hostile")]
@@ -78,7 +77,6 @@ impl DetectorMechanism {
         Self::FewSuspicions,
         Self::FailureLimit,
         Self::PartitionHold,
-        Self::LateReports,
     ];
 }
 

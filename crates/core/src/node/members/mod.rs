@@ -5,7 +5,6 @@ mod changes;
 pub(super) mod forget;
 mod lists;
 pub(super) mod measurement;
-mod overdue;
 pub(super) mod partition;
 pub(super) mod pauses;
 #[cfg(test)]

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::overdue::OverdueMembers;
 use crate::detector::DetectorMechanism;
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
 use crate::membership::roster::{Roster, RosterEntry};
@@ -41,7 +40,6 @@ pub(super) struct SuspectedPartition {
     lost_together: BTreeSet<NodeId>,
     /// Their number, where a parent counts as one with its workers.
     lost_parents: usize,
-    overdue: OverdueMembers,
     /// How many members were unreachable when the program was last told about the partition.
     reported_len: usize,
 }
@@ -73,7 +71,7 @@ impl SuspectedPartition {
     /// Checks whether a partition is suspected now. If a partition that the program was told about is over, returns the
     /// event that says so.
     fn check(&mut self, now: Time, roster: &Roster, own: OwnPlace<'_>, is_cut_off: bool) -> Option<Event> {
-        self.lost_together = find_lost_together(now, roster, own, &self.overdue);
+        self.lost_together = find_lost_together(now, roster, own);
         self.lost_parents = count_parents(roster, own, self.lost_together.iter().copied());
         if is_cut_off || !self.lost_together.is_empty() {
             self.since.get_or_insert(now);
@@ -133,11 +131,6 @@ impl Node {
     /// Checks for a partition that only the passing of time shows. While changed states wait to be reported, the
     /// partition is reported with them.
     pub(in crate::node) fn review_partition(&mut self, now: Time, out: &mut Outbox) {
-        let is_alone = self.is_cut_off() || self.roster.reachable_len() == 0;
-        self.members.partition.overdue.note_own_state(now, self.detector.counters.stalls, is_alone);
-        if self.uses(DetectorMechanism::LateReports) {
-            self.members.partition.overdue.update(now, &self.roster, self.config.tuning.detector.evict_after);
-        }
         self.check_partition(now, out);
         if self.reports.next_states().is_none() {
             self.report_partition(out);
@@ -151,7 +144,7 @@ impl Node {
 }
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
-fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
+fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>) -> BTreeSet<NodeId> {
     if !may_be_partition(roster, own.zone) {
         return BTreeSet::new();
     }
@@ -163,7 +156,7 @@ fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &O
         let zone = entry.reported_record().map_or("", |record| &*record.zone);
         let all = zones.entry(zone).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
-            let one = (overdue.lost_for(now, entry), entry.peer.id);
+            let one = (now.since(entry.status.since), entry.peer.id);
             lost.push(one);
             all.iter_mut().for_each(|all| all.push(one));
         } else {
