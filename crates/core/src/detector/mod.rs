@@ -25,12 +25,11 @@
 //!   suspicion if foca reaches a member only through others, and for all links once one is found cut (`link_search`).
 //! - A **roll call** (`roll_call`) probes all members when the next successors are all silent. On the small side of a
 //!   cut, it has the lost members avoided at once.
-//! - **Recovery probing** (`recovery`) probes an unreachable member that answers again, until it answers as well as
-//!   others.
 //! - A **reach check** (`reach_check`) probes random members while this one waits to refute a report about itself.
 
 mod action;
 mod attempts;
+mod compat;
 mod connectivity;
 mod cut_check;
 mod detection_time;
@@ -50,7 +49,6 @@ mod probe_rotation;
 mod prober;
 mod quick_check;
 mod reach_check;
-mod recovery;
 mod roll_call;
 mod rounds;
 mod settings;
@@ -69,6 +67,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 pub(crate) use action::DetectorAction;
 use attempts::{Attempt, Attempts};
+use compat::recovery::Recoveries;
 pub(crate) use connectivity::Connectivity;
 use cut_check::CutChecks;
 pub(crate) use detection_time::{expected_confirmation_time, mean_attempt_probes, quick_check_time, refutation_wait};
@@ -93,7 +92,6 @@ pub use prober::{AWAITED_MAX, FAILURE_DATAGRAMS_AT_ONCE, FAILURE_DATAGRAMS_PER_S
 use prober::{AwaitedProbe, Prober};
 use quick_check::{QuickCheckStep, QuickChecks};
 use reach_check::ReachCheck;
-use recovery::Recoveries;
 use roll_call::{RollCallCause, RollCalls, SILENT_SUCCESSORS_MIN, is_tiny_side};
 use rounds::{Rounds, Successors, random_unreachable};
 pub use settings::DetectorSettings;
@@ -484,13 +482,6 @@ impl Detector {
         self.prober.add_to_history(id, Observation::HostAnswered);
     }
 
-    /// Begins to probe an unreachable member frequently for a while, to see when it answers again.
-    pub(crate) fn begin_recovery(&mut self, now: Time, id: NodeId, roster: &Roster) {
-        if let Some(entry) = roster.get(id) {
-            self.recoveries.begin(now, *entry.peer, &self.prober);
-        }
-    }
-
     /// How long to wait for an answer of a member that another one has reported.
     pub(crate) fn timeout_after_loss(&self, id: NodeId) -> Duration {
         self.prober.timeout_after_loss(id)
@@ -864,10 +855,8 @@ impl Detector {
         for probe in attempt.burst.probes.iter().filter(|probe| probe.number <= number) {
             self.prober.note_probe(probe.number == number);
         }
-        // The probe told the unreachable member that it is reported as unreachable. The member refutes that if it may.
-        // If it may not, recovery probing decides when it is reachable again.
-        if let Some(entry) = roster.get(id).filter(|entry| entry.state == MemberState::Unreachable) {
-            self.recoveries.begin(now, *entry.peer, &self.prober);
+        if let Some(entry) = roster.get(id) {
+            self.recoveries.begin(now, entry, &self.prober);
         }
     }
 

@@ -76,7 +76,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     ),
     counter("tidings_suspicions_withheld", "Suspicions not raised: poor local health."),
     counter("tidings_suspicions_confirmed", "Suspicions raised by this member that a quorum confirmed."),
-    counter("tidings_recoveries", "Suspected members that answer this one normally again."),
+    counter("tidings_recoveries", "Unreachable members of 0.1.1 that answer this one normally again."),
     counter("tidings_suspected", "Times that others suspected this member, wrongly."),
     counter("tidings_refutations", "Suspicions against this member that it refuted."),
     counter("tidings_indirect_probes_received", "Requests of other members to probe a suspect."),

@@ -252,10 +252,6 @@ impl Node {
         };
         self.members.history.add(now, peer.id, Observation::FailurePublished { finding, confirmations: witnesses });
         self.publish_update(now, peer, (turn, finding, witnesses), out);
-        if finding == Finding::Refused {
-            // A firewall may have refused the datagrams for a moment. So the member is probed again soon.
-            self.detector.begin_recovery(now, peer.id, &self.roster);
-        }
     }
 
     fn publish_recovery(&mut self, now: Time, peer: &Peer, (sent, answered): (u32, u32), out: &mut Outbox) {

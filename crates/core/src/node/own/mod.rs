@@ -1,18 +1,19 @@
 //! This member itself: its id, its join, its records, what others report about it, and its drain.
 
+mod compat;
 pub(super) mod drain;
 #[cfg(test)]
 mod drain_tests;
 pub(super) mod joining;
 pub(super) mod peer;
 pub(super) mod records;
-mod stall_record;
 mod status;
 #[cfg(test)]
 mod tag_tests;
 
 use super::Config;
 use crate::time::Time;
+use compat::stall_record::StallRecord;
 
 #[derive(Debug)]
 pub(super) struct OwnState {
@@ -21,7 +22,7 @@ pub(super) struct OwnState {
     pub(super) notices: drain::Notices,
     status: status::OwnStatus,
     records: records::OwnRecords,
-    stall_record: stall_record::StallRecord,
+    stall_record: StallRecord,
 }
 
 impl OwnState {
@@ -32,7 +33,7 @@ impl OwnState {
             notices: drain::Notices::default(),
             status: status::OwnStatus::new(&peer.me(), now),
             records: records::OwnRecords::new(now),
-            stall_record: stall_record::StallRecord::default(),
+            stall_record: StallRecord::default(),
             peer,
         }
     }

@@ -19,7 +19,7 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(90);
 
 /// The record with the stall figure of this member.
 #[derive(Default, Debug)]
-pub(super) struct StallRecord {
+pub(in crate::node::own) struct StallRecord {
     /// Whether the last turn left a figure out, because no member would have read it.
     was_skipped: bool,
 }

@@ -1,0 +1,3 @@
+//! What the detector does only for members of earlier releases.
+
+pub(super) mod recovery;

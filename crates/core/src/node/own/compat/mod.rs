@@ -1,0 +1,3 @@
+//! What this member publishes only for members of earlier releases.
+
+pub(super) mod stall_record;
