@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use tidings_sim::run::{RunOptions, RunOutcome, run};
 use tidings_sim::scenario::Scenario;
 use tidings_sim::sweep::at_point;
+use tidings_sim::timeline::Step;
 use tidings_sim::tune::{TuneAdvice, TuneQuestion, TuneRequirements, TuneWorld, advise};
 use tidings_sim::units::{Share, Span};
 
@@ -24,6 +25,12 @@ const CRASHES: usize = 1_000;
 /// Ejections and traffic are measured in this many runs, each of as many members times seconds.
 const QUIET_RUNS: u64 = 5;
 const QUIET_MEMBER_S: u64 = 24_000;
+/// Pauses that the cluster has less often than this are too rare for those runs.
+const RARE_ABOVE: Duration = Duration::from_secs(20);
+/// They are measured in this many new clusters, with one pause in each.
+const RARE_PAUSE_RUNS: u64 = 100;
+/// How often a member pauses. The questions take these in turn.
+const PAUSES_EVERY: [&str; 7] = ["30s", "1m", "5m", "1h", "24h", "168h", "730h"];
 /// The default of `--time-max`.
 const TIME_MAX: Duration = Duration::from_secs(300);
 /// The settings that `tune` chooses.
@@ -34,7 +41,7 @@ fn main() -> ExitCode {
     let (questions, first) = (numbers.next().unwrap_or(20), numbers.next().unwrap_or(1));
     let (mut rows, mut failed) = (0, 0);
     for seed in first..first + questions {
-        let (words, question) = question(&mut Xoshiro256PlusPlus::seed_from_u64(seed));
+        let (words, question) = question(seed);
         #[expect(clippy::disallowed_methods, reason = "the search gets as long as a user gives it")]
         let began = Instant::now();
         let advice = advise(&question, false, &|| began.elapsed() > TIME_MAX).expect("the question is valid");
@@ -72,14 +79,16 @@ fn offered_rows(advice: &TuneAdvice, wishes: TuneRequirements) -> Vec<(Scenario,
 }
 
 /// A random question, also in the flags of `tidings-sim tune`.
-fn question(rng: &mut Xoshiro256PlusPlus) -> (String, TuneQuestion) {
-    let mut pick = |values: &[f64]| *values.choose(rng).expect("there are values");
+fn question(seed: u64) -> (String, TuneQuestion) {
+    let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
+    let mut pick = |values: &[f64]| *values.choose(&mut rng).expect("there are values");
     let (rtt, loss) = (pick(&[0.5, 2.0, 10.0, 40.0]), pick(&[0.0, 0.0, 0.001, 0.005, 0.02, 0.05]));
-    let (pause, every) = (pick(&[0.0, 100.0, 250.0, 400.0, 800.0]), pick(&[30.0, 100.0, 300.0]));
+    let pause = pick(&[0.0, 100.0, 250.0, 400.0, 800.0, 2_000.0]);
+    let every = PAUSES_EVERY[seed as usize % PAUSES_EVERY.len()];
     let (detect, per_hour) = (pick(&[1.0, 2.0, 4.0, 8.0, 20.0]), pick(&[0.0, 1.0, 20.0]));
     let budget = pick(&[1.0, 3.0, 20.0]);
     let (nodes, zones) = (rng.random_range(8..=60), rng.random_range(1..=3));
-    let pauses = (pause > 0.0).then(|| format!("{pause}ms/{every}s"));
+    let pauses = (pause > 0.0).then(|| format!("{pause}ms/{every}"));
     let mut world = TuneWorld::default();
     (world.nodes, world.zones, world.rtt, world.loss) =
         (Some(nodes), Some(zones), Some(format!("{rtt}ms")), Share(loss));
@@ -101,8 +110,10 @@ fn question(rng: &mut Xoshiro256PlusPlus) -> (String, TuneQuestion) {
 
 fn holds(scenario: &Scenario, claimed: &TuneRequirements) -> bool {
     let measured_s = QUIET_MEMBER_S / scenario.topology.nodes as u64;
-    let totals = totals(scenario, measured_s);
-    let per_hour = totals.ejections * 3_600.0 / measured_s as f64;
+    let mut usual = scenario.clone();
+    usual.timeline.retain(|step| !is_rare(step.get_ref()));
+    let totals = totals(&usual, measured_s);
+    let per_hour = totals.ejections * 3_600.0 / measured_s as f64 + rare_ejections_per_hour(scenario);
     let bytes_per_s = totals.bytes / measured_s as f64;
     let detections = claimed.detect_p99_ms.is_finite().then(|| detections_ms(scenario, claimed.detect_p99_ms));
     let late = detections.iter().flatten().filter(|ms| **ms > claimed.detect_p99_ms).count();
@@ -111,12 +122,27 @@ fn holds(scenario: &Scenario, claimed: &TuneRequirements) -> bool {
         && bytes_per_s <= claimed.bytes_per_s;
     let crashes = detections.map(|all| format!("{late} of {} crashes known too late", all.len()));
     println!(
-        "  {}: {}, {per_hour:.1} ejections/hour, {:.2} kbit/s",
+        "  {}: {}, {per_hour:.2} ejections/hour, {:.2} kbit/s",
         if holds { "holds" } else { "DOES NOT HOLD" },
         crashes.as_deref().unwrap_or("no claim for crashes"),
         bytes_per_s / 125.0
     );
     holds
+}
+
+fn is_rare(step: &Step) -> bool {
+    step.every.is_some_and(|every| every.0 > RARE_ABOVE)
+}
+
+/// A question has at most one kind of pauses.
+fn rare_ejections_per_hour(scenario: &Scenario) -> f64 {
+    let mut once = scenario.clone();
+    once.lasts = Span::from_secs(15);
+    let Some(step) = once.timeline.iter_mut().map(|step| step.get_mut()).find(|step| is_rare(step)) else { return 0.0 };
+    let every = step.every.take().expect("it is repeated");
+    step.at = Span::from_secs(5);
+    let ejections: f64 = runs(&once, RARE_PAUSE_RUNS).iter().map(|outcome| outcome.figures["ejections"]).sum();
+    ejections / RARE_PAUSE_RUNS as f64 * 3_600.0 / every.0.as_secs_f64()
 }
 
 fn detections_ms(scenario: &Scenario, wished_ms: f64) -> Vec<f64> {

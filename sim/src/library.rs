@@ -244,8 +244,8 @@ const FOR_ONE_MECHANISM: &[&str] = &[
     "zones-cut-briefly",
 ];
 
-/// The short scenarios of the library. `tidings-sim tune` recommends only settings with which these scenarios pass. The
-/// limits on traffic are removed from the scenarios, because the user of `tune` sets the budget.
+/// The short scenarios of the library. They must pass with the settings that `tidings-sim tune` recommends. Their
+/// limits on traffic are removed, because the user of `tune` sets the budget.
 pub fn short() -> Vec<(&'static str, Scenario)> {
     let names = LIBRARY.iter().map(|(name, _)| *name).filter(|name| !FOR_ONE_MECHANISM.contains(name));
     let all = names.map(|name| (name, scenario(name).expect("a test reads the whole library")));

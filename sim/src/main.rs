@@ -66,8 +66,8 @@ enum SimCommand {
     ///
     /// Example: tidings-sim tune --nodes 200 --zones 3 --rtt 2ms --loss 0.5% --pauses 400ms/100s
     ///
-    /// The answer is confirmed with further seeds, and passes the library's checks of correctness. Exit code 0: it
-    /// meets all wishes. 1: it does not; the output says which wish conflicts.
+    /// The answer is confirmed with further seeds. Exit code 0: it meets all wishes. 1: it does not; the output says
+    /// which wish conflicts.
     Tune(Box<tune_command::TuneArgs>),
     /// Run random scenarios. For each one that fails, write a reduced scenario that reproduces the failure.
     Fuzz(fuzz_command::FuzzArgs),

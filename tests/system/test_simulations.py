@@ -49,6 +49,11 @@ def test_planted_bugs_are_found():
     run("sim/planted.sh")
 
 
+@step("tune-safe")
+def test_the_usual_settings_of_tune_are_safe():
+    run("cargo", "test-sim", "--locked", "--lib", "--", "--ignored", "the_tested_ranges_are_safe")
+
+
 @pytest.fixture(scope="module")
 def debug_simulator():
     return builds.program("sim", "tidings-sim", "tidings-sim")

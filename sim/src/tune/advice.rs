@@ -201,7 +201,7 @@ fn about_smaller_cluster(question: &TuneQuestion) -> Option<String> {
     let (small, all) = (smaller(&question.scenario)?.topology.nodes, question.scenario.topology.nodes);
     Some(format!(
         "Ejections were counted among {small} members, and scaled to {all}. Rows that the search only tried had their \
-         crashes among {small} too."
+         crashes and their traffic among {small} too."
     ))
 }
 

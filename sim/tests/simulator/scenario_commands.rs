@@ -46,7 +46,7 @@ fn sim(scenario: &str, line: &str) -> Ended {
 #[test]
 fn a_run_has_an_answer_in_words() {
     let ended = sim(&format!("{HEAD}[[timeline]]\nat = \"1s\"\ncrash = \"3\"\n"), "run s.toml --set lasts=20s");
-    for words in ["At 1s, hosts (3) fall silent.", "All members knew of a crash after", "calls were lost", "- Held"] {
+    for words in ["At 1s, host 3 falls silent.", "All members knew of a crash after", "calls were lost", "- Held"] {
         ended.must_be(0, words);
     }
     sim(HEAD, "run s.toml").must_be(0, "- Nothing");

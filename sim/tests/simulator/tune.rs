@@ -74,6 +74,34 @@ fn every_pause_counts_as_a_first_one_which_machine_pause_tolerates() {
 }
 
 #[test]
+fn ejections_by_rare_pauses_follow_their_frequency() {
+    let question = "tune --nodes 6 --ejections 1/day --seeds 1 --pauses";
+    // Six pauses a month cannot eject more than six members.
+    let (code, text) = sim(Path::new("."), &format!("{question} 2s/730h"));
+    assert!(code == 0 && text.starts_with("Keep "), "{text}");
+    assert!(text.contains("60 in 60 pauses of 2s, so at most 6/month with 95 % confidence"), "{text}");
+    let (code, text) = sim(Path::new("."), &format!("{question} 2s/24h"));
+    assert!(code == 0 && text.contains("--tuning machine_pause=2s") && text.contains("0 in 60 pauses"), "{text}");
+}
+
+#[test]
+fn only_a_result_file_has_neighbours_and_the_traffic_is_given_in_whole_packets_too() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let question = "tune --nodes 6 --seeds 1 --candidates 3";
+    let (_, plain) = sim(dir.path(), question);
+    let (_, with_file) = sim(dir.path(), &format!("{question} --out a.json"));
+    assert!(plain.lines().take(7).eq(with_file.lines().take(7)), "{plain}{with_file}");
+    assert_eq!(plain.lines().count() + 2, with_file.lines().filter(|line| !line.contains("a.json")).count());
+    assert!(plain.contains("with IP and UDP headers and encryption"), "{plain}");
+
+    let result = json(&dir.path().join("a.json"));
+    let [payload, whole] = ["bytes_per_s", "packet_bytes_per_s"].map(|key| row(&result, "is_chosen")[key].as_f64());
+    let added = whole.expect("a number") - payload.expect("a number");
+    // Each packet gets 48 bytes, and an idle member sends two to five a second.
+    assert!((2.0..5.0).contains(&(added / 48.0)), "{added}");
+}
+
+#[test]
 fn settings_in_use_that_fit_are_kept_and_named() {
     let dir = tempfile::tempdir().expect("a directory");
     let scenario = "lasts = \"20s\"\n[topology]\nnodes = 8\n[tuning]\nprofile = \"wan\"\n\

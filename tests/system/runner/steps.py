@@ -100,6 +100,7 @@ SIMULATION = [
     Step("agents", "10,000 random histories of clients at simulated agents", 120),
     Step("planted", "random trials find bugs that are planted in the core", 180),
     Step("tune-holds", "the advice of tune holds for random questions", 90),
+    Step("tune-safe", "the settings that tune does not check at each call pass the short scenarios", 60),
     Step("layers", "what each layer of failure detection finds", 60),
 ]
 
