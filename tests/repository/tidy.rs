@@ -97,6 +97,9 @@ const COMPAT_CALLERS: &[&str] = &[
     "crates/tidings/src/store/data_dir.rs",
     "crates/tidings/src/driver/effect_runner.rs",
     "crates/tidings/src/store/saved_view.rs",
+    // Old members that refute no report of loss, or read only stall records.
+    "crates/core/src/detector/mod.rs",
+    "crates/core/src/node/own/mod.rs",
     // Copies of shared instances at old agents.
     "src/base/services/owner.rs",
     "src/base/services/session.rs",

@@ -213,7 +213,7 @@ counters! {
     indirect_probe_reports_received,
     /// Suspicions that a quorum confirmed.
     suspicions_confirmed,
-    /// Unreachable members that this member reported as reachable again, because they answered as well as others.
+    /// Unreachable members of 0.1.1 that this member reported as reachable again, because they answered well.
     recoveries,
     /// Times that this process stalled for so long that its open probes did not count.
     stalls,

@@ -25,7 +25,7 @@ const CUT_PROBES_MIN: u8 = 16;
 /// Limit on the probes. In a partition the measured loss is high, and no number of probes would be enough.
 const CUT_PROBES_MAX: u8 = 32;
 
-/// How many probes are sent within one probe timeout. On a fast link, the check then takes 0.3 s.
+/// How many probes are sent within one probe timeout. On a fast link, they then take 0.3 s. A link check is slower.
 const PROBES_PER_TIMEOUT: u32 = 5;
 
 #[derive(Debug)]

@@ -1,5 +1,5 @@
-//! Recovery probing. A member of 0.1.1 does not refute a report of packet loss. So if it answers again, it is probed for
-//! a while, to see whether it answers as well as others.
+//! Recovery probing. A member of 0.1.1 does not refute a report of packet loss. So if it answers again, it is probed
+//! for a while, to see whether it answers as well as others.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

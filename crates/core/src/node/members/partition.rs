@@ -128,8 +128,7 @@ impl Node {
         out.events.extend(self.members.partition.check(now, &self.roster, own, is_cut_off));
     }
 
-    /// Checks for a partition that only the passing of time shows. While changed states wait to be reported, the
-    /// partition is reported with them.
+    /// Checks for a partition, and reports it. If changed states wait to be reported, it is reported with them.
     pub(in crate::node) fn review_partition(&mut self, now: Time, out: &mut Outbox) {
         self.check_partition(now, out);
         if self.reports.next_states().is_none() {

@@ -334,8 +334,8 @@ impl Node {
             .gossip
             .has_due(now, |(subject, _)| !is_limited || is_urgent(*subject, self.config.id, &self.roster));
         let has_due = has_due || self.records.canaries.has_due();
-        // A rumor that waited until a member has answered would overtake the join. That member would take this one for a
-        // lost one, and open a connection of its own to compare their records.
+        // A rumor that waited until a member has answered would overtake the join. That member would take this one for
+        // a lost one, and open a connection of its own to compare their records.
         let is_for_nobody = has_due && self.roster.present_len() == 0;
         if is_for_nobody || self.records.gossip.is_flush_due(now, has_due, self.detector.health().score()) {
             self.flush(now, out);
