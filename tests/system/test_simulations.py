@@ -51,7 +51,7 @@ def test_planted_bugs_are_found():
 
 @step("tune-safe")
 def test_the_usual_settings_of_tune_are_safe():
-    run("cargo", "test-sim", "--locked", "--lib", "--", "--ignored", "the_tested_ranges_are_safe")
+    run("cargo", "test-sim", "--locked", "--lib", "--", "--ignored", "the_usual_settings_are_safe")
 
 
 @pytest.fixture(scope="module")

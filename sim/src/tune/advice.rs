@@ -208,7 +208,7 @@ fn about_smaller_cluster(question: &TuneQuestion) -> Option<String> {
 /// Explains why a running cluster may show fewer ejections than the row of the settings in use.
 fn about_first_pauses(question: &TuneQuestion, rows: &[AdviceRow]) -> Option<String> {
     let pause = first_pauses(&question.scenario).filter(|length| *length <= STALL_FIGURE_MAX).max().map(Span)?;
-    rows.iter().any(|row| row.is_in_use && row.figures.ejections > 0).then(|| {
+    rows.iter().any(|row| row.is_in_use && row.figures.seen(Wish::Ejections) > 0.0).then(|| {
         format!(
             "Every pause counts as a member's first, as in a new cluster or when pauses are rare. Members learn \
              frequent pauses of {pause}, and then have fewer ejections and failed calls than shown. With \

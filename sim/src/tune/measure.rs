@@ -27,7 +27,7 @@ const SURVEY_PAUSES: u32 = 30;
 /// The number of rare pauses in each measurement of a confirmation.
 const CONFIRMATION_PAUSES: u32 = 60;
 
-/// How long a confirmation measures the traffic of the whole cluster, if it has counted ejections in a smaller one.
+/// How long the traffic of the whole cluster is measured, if the ejections are counted in a smaller one.
 const WHOLE_TRAFFIC_FOR: Duration = Duration::from_secs(60);
 
 /// At most one member in this many crashes in a run, so that the cluster keeps about its size.
@@ -212,7 +212,7 @@ impl TrialPlan {
         let left = wanted - done;
         let each = (self.crashes.topology.nodes / MEMBERS_PER_CRASH).max(1);
         // Each ejection costs every member a datagram, so their traffic grows with the cluster.
-        let needs_traffic = done == 0 && wanted >= CRASHES_FOR_P99 && self.share_of_members < 1.0;
+        let needs_traffic = done == 0 && self.effort.has_all_members && self.share_of_members < 1.0;
         let crashes = (0..left.min(CRASHES_FOR_P99 / BATCHES)).step_by(each).map(move |planned| PlannedRun::Crashes {
             count: (left - planned).min(each),
             traffic_for: (needs_traffic && planned == 0).then_some(WHOLE_TRAFFIC_FOR),

@@ -24,6 +24,9 @@ const CALM_BETWEEN: Duration = Duration::from_secs(5);
 /// On average, a member gets this time between two of its simulated pauses, so that its observer forgets the first.
 const MEMBER_CALM_FOR: Duration = Duration::from_secs(60);
 
+/// Very long pauses are simulated less often, so that the run has at most this many members times seconds.
+const RUN_MEMBER_S_MAX: u64 = 500_000;
+
 /// The run that measures one step with rare pauses.
 pub(super) struct RarePauseRun {
     pub(super) scenario: Scenario,
@@ -82,6 +85,8 @@ impl RarePauseRun {
         if every.0 <= apart.max(RARE_ABOVE / members) {
             return None;
         }
+        let affordable = RUN_MEMBER_S_MAX / (u64::from(members) * apart.as_secs());
+        let count = count.min(affordable.max(2) as u32);
         let mut scenario = without_pauses.clone();
         scenario.lasts = Span(FIRST_CRASH_AFTER + apart * count);
         let repeated =
@@ -115,5 +120,9 @@ mod tests {
         let with = |ejections| RarePauseFigures { ejections, ..runs[0].figures };
         assert_eq!((with(15).ejections_per_month(), with(30).ejections_below()), (10.0, 20.0));
         assert!((1.9..2.1).contains(&with(0).ejections_below()), "three in 30");
+
+        let text = text.replace("\"2s", "\"2h").replace("20s", "99h");
+        let runs = take_rare(&mut Scenario::parse(&text, "long pauses").expect("it is valid"), 1.0, 30);
+        assert_eq!(runs[0].figures.simulated, 6);
     }
 }

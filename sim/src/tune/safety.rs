@@ -1,12 +1,13 @@
 //! Checks settings against the short scenarios of the library, because the user's wishes do not say what may happen
 //! when a link is cut or a member returns. Only correctness counts here. The wishes say how soon things must happen.
 //!
-//! A test makes these checks for the usual range of settings, so `tune` makes them only for others.
+//! A test makes these checks for the usual settings, so `tune` makes them only for others.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use rayon::prelude::*;
+use tidings_core::detector::DetectorSettings;
 use tidings_core::node::Tuning;
 
 use super::measure::TrialObserver;
@@ -30,19 +31,29 @@ const CORRECTNESS_FIGURES: &[&str] = &[
 /// The time that a cluster gets to join and to converge, if its scenario allows less.
 const PATIENCE: Span = Span::from_secs(600);
 
-/// The ranges that the test covers, in milliseconds.
-const TESTED_INTERVALS: RangeInclusive<u64> = 200..=3_000;
-const TESTED_TIMEOUTS: RangeInclusive<u64> = 80..=400;
-const TESTED_MACHINE_PAUSES: RangeInclusive<u64> = 0..=3_000;
-const TESTED_PROCESS_PAUSES: RangeInclusive<u64> = 900..=3_000;
+/// The intervals that the test covers with the default timeout, and the timeouts with the default interval.
+const TESTED_INTERVALS_MS: [u64; 9] = [200, 300, 400, 600, 800, 1_000, 1_500, 2_000, 3_000];
+const TESTED_TIMEOUTS_MS: [u64; 5] = [100, 150, 200, 300, 400];
+/// The user names the pauses, so they can have any length. The test covers each timing at both ends of these ranges.
+const TESTED_MACHINE_PAUSES: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(3);
+const TESTED_PROCESS_PAUSES: RangeInclusive<Duration> = Duration::from_millis(900)..=Duration::from_secs(3);
 
-/// Whether the settings that `tune` changes are within the tested ranges, and all others have their defaults.
+/// Pairs of an interval and a timeout. The first has the defaults.
+fn tested_timings() -> impl Iterator<Item = [Duration; 2]> {
+    let defaults = Tuning::default().detector;
+    let intervals = TESTED_INTERVALS_MS.map(|ms| [Duration::from_millis(ms), defaults.probe_timeout]);
+    let timeouts = TESTED_TIMEOUTS_MS.map(|ms| [defaults.probe_interval, Duration::from_millis(ms)]);
+    [[defaults.probe_interval, defaults.probe_timeout]].into_iter().chain(intervals).chain(timeouts)
+}
+
+/// Whether the test covers the settings that `tune` changes, and all others have their defaults.
 pub(super) fn is_tested(tuning: &Tuning) -> bool {
-    let detector = &tuning.detector;
-    let values = [detector.probe_interval, detector.probe_timeout, detector.machine_pause, detector.process_pause];
-    let ranges = [TESTED_INTERVALS, TESTED_TIMEOUTS, TESTED_MACHINE_PAUSES, TESTED_PROCESS_PAUSES];
-    let is_within = |(value, range): (&Duration, RangeInclusive<u64>)| range.contains(&(value.as_millis() as u64));
-    values.iter().zip(ranges).all(is_within) && *tuning == defaults_with(values)
+    let DetectorSettings { machine_pause, process_pause, .. } = tuning.detector;
+    let is_it =
+        |[interval, timeout]: [_; 2]| *tuning == defaults_with([interval, timeout, machine_pause, process_pause]);
+    TESTED_MACHINE_PAUSES.contains(&machine_pause)
+        && TESTED_PROCESS_PAUSES.contains(&process_pause)
+        && tested_timings().any(is_it)
 }
 
 fn defaults_with([probe_interval, probe_timeout, machine_pause, process_pause]: [Duration; 4]) -> Tuning {
@@ -123,31 +134,25 @@ mod tests {
         check(&one, (settings, in_use), 1, &Patient).expect("there is time")
     }
 
-    /// Each corner of the tested ranges, and each interval and timeout between them that `tune` tries.
-    fn tested_settings() -> Vec<[u64; 4]> {
-        let ranges = [TESTED_INTERVALS, TESTED_TIMEOUTS, TESTED_MACHINE_PAUSES, TESTED_PROCESS_PAUSES];
-        let end = |corner: usize, at: usize| *if corner >> at & 1 == 0 { ranges[at].start() } else { ranges[at].end() };
-        let corners = (0..16).map(|corner| std::array::from_fn(|at| end(corner, at)));
-        let between = [
-            [300, 300, 1_000, 900],
-            [400, 200, 0, 1_500],
-            [450, 80, 400, 900],
-            [450, 80, 2_000, 900],
-            [600, 150, 0, 2_000],
-            [800, 100, 1_500, 900],
-            [1_000, 80, 0, 900],
-            [1_500, 150, 800, 2_500],
-            [2_000, 200, 0, 900],
-        ];
-        corners.chain(between).collect()
+    /// Each timing with the shortest and the longest pauses, and the default timing with pauses between these.
+    fn tested_settings() -> Vec<[Duration; 4]> {
+        let shortest = [*TESTED_MACHINE_PAUSES.start(), *TESTED_PROCESS_PAUSES.start()];
+        let longest = [*TESTED_MACHINE_PAUSES.end(), *TESTED_PROCESS_PAUSES.end()];
+        let ends = tested_timings().flat_map(|timing| [(timing, shortest), (timing, longest)]);
+        let default = tested_timings().next().expect("it is the first");
+        let between = [[400, 900], [1_000, 1_500], [2_000, 900], [3_000, 900], [0, 3_000]];
+        let between = between.map(|pauses| (default, pauses.map(Duration::from_millis)));
+        ends.chain(between)
+            .map(|([interval, timeout], [machine, process])| [interval, timeout, machine, process])
+            .collect()
     }
 
     #[test]
     #[ignore = "takes minutes; `.ci/full tune-safe` runs it"]
-    fn the_tested_ranges_are_safe() {
+    fn the_usual_settings_are_safe() {
         let all = scenarios();
-        let failure = |values: [u64; 4]| {
-            let tuning = defaults_with(values.map(Duration::from_millis));
+        let failure = |values: [Duration; 4]| {
+            let tuning = defaults_with(values);
             assert!(is_tested(&tuning), "{values:?}");
             let result = check(&all, (&tuning, &Tuning::default()), 1, &Patient).expect("there is time");
             result.err().map(|what| format!("{values:?}: {what}"))
@@ -157,8 +162,9 @@ mod tests {
     }
 
     #[test]
-    fn settings_beyond_the_tested_ranges_are_checked_at_each_call() {
+    fn other_settings_are_checked_at_each_call() {
         assert!(is_tested(&Tuning::default()) && is_tested(&tuning(&["probe_interval=1s", "machine_pause=2s"])));
+        assert!(!is_tested(&tuning(&["probe_interval=600ms", "probe_timeout=100ms"])));
         for other in ["probe_interval=4s", "probe_timeout=40ms", "machine_pause=4s", "probe_attempts=1"] {
             assert!(!is_tested(&tuning(&[other])), "{other}");
         }
