@@ -78,8 +78,8 @@ fn ejections_by_rare_pauses_follow_their_frequency() {
     let question = "tune --nodes 6 --ejections 1/day --seeds 1 --pauses";
     // Six pauses a month cannot eject more than six members.
     let (code, text) = sim(Path::new("."), &format!("{question} 2s/730h"));
-    assert!(code == 0 && text.starts_with("Keep "), "{text}");
-    assert!(text.contains("60 in 60 pauses of 2s, so at most 6/month with 95 % confidence"), "{text}");
+    assert!(code == 0 && text.contains("\nKeep "), "{text}");
+    assert!(text.contains("60 in 60 pauses of 2s, so at most 1.4/week with 95 % confidence"), "{text}");
     let (code, text) = sim(Path::new("."), &format!("{question} 2s/24h"));
     assert!(code == 0 && text.contains("--tuning machine_pause=2s") && text.contains("0 in 60 pauses"), "{text}");
 }
@@ -90,8 +90,10 @@ fn only_a_result_file_has_neighbours_and_the_traffic_is_given_in_whole_packets_t
     let question = "tune --nodes 6 --seeds 1 --candidates 3";
     let (_, plain) = sim(dir.path(), question);
     let (_, with_file) = sim(dir.path(), &format!("{question} --out a.json"));
-    assert!(plain.lines().take(7).eq(with_file.lines().take(7)), "{plain}{with_file}");
-    assert_eq!(plain.lines().count() + 2, with_file.lines().filter(|line| !line.contains("a.json")).count());
+    let rows = |text: &str| text.lines().skip(1).take_while(|line| line.starts_with(' ')).count();
+    assert_eq!((rows(&plain), rows(&with_file)), (1, 3), "{plain}{with_file}");
+    let answer = |text: &str| text.split_once("\nKeep ").expect("an answer").1.lines().take(6).collect::<String>();
+    assert_eq!(answer(&plain), answer(&with_file));
     assert!(plain.contains("with IP and UDP headers and encryption"), "{plain}");
 
     let result = json(&dir.path().join("a.json"));
