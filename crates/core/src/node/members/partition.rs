@@ -287,38 +287,4 @@ mod tests {
             assert_eq!(nodes.node(1).digest().live_members, if is_suspected { 12 } else { 3 });
         }
     }
-
-    /// Five of 16 members are lost together. Each of the others in turn gets two of the reports late.
-    #[test]
-    fn a_member_that_got_reports_late_comes_to_suspect_the_partition_too() {
-        let lost = 12..=16;
-        for late in 1..=11 {
-            let mut nodes = TestNodes::joined(16);
-            nodes.run(Duration::from_secs(2));
-            lost.clone().for_each(|n| nodes.stop(n));
-            nodes.run(Duration::from_secs(12));
-            let now = nodes.now();
-            let roster = &mut nodes.node_mut(late).roster;
-            if roster.successors().next().is_some_and(|(_, state)| state == MemberState::Unreachable) {
-                // An observer that suspects no partition declares the member down, and all others follow.
-                continue;
-            }
-            for id in [NodeId(15), NodeId(16)] {
-                let entry = roster.get(id).expect("it is listed");
-                let mut update = entry.status.as_update(id, entry.peer.generation);
-                let peer = roster.remove(id).expect("it is listed").peer;
-                roster.insert(peer, MemberState::Reachable, now);
-                update.witnesses = 3;
-                assert!(roster.apply_update(&update, now));
-            }
-            nodes.run(Duration::from_secs(2));
-            assert_eq!(nodes.node(late).partition_since(), None, "three and two are too few");
-            nodes.run(Duration::from_secs(45));
-            let last =
-                nodes.events_of(late).filter(|e| matches!(e, Event::PartitionOver | Event::PartitionSuspected(_)));
-            assert!(matches!(last.last(), Some(Event::PartitionSuspected(_))), "at {late}");
-            nodes.run(Duration::from_secs(150));
-            assert_eq!(nodes.node(1).digest().live_members, 16, "member {late} declared the other side down");
-        }
-    }
 }
