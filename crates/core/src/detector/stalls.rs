@@ -73,7 +73,7 @@ impl OwnStalls {
 
 /// A span as a number of [`FIGURE_STEP`]s, rounded up.
 pub(super) fn to_steps(span: Duration) -> u8 {
-    span.min(STALL_FIGURE_MAX).as_nanos().div_ceil(FIGURE_STEP.as_nanos()) as u8
+    (span.min(STALL_FIGURE_MAX).as_nanos() as u64).div_ceil(FIGURE_STEP.as_nanos() as u64) as u8
 }
 
 pub(super) fn from_steps(steps: u8) -> Duration {

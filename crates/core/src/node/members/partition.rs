@@ -152,8 +152,7 @@ fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>) -> BTreeSet
     let mut present = Vec::new();
     for entry in roster.present().filter(|entry| !entry.has_ended()) {
         present.push(entry.peer.id);
-        let zone = entry.reported_record().map_or("", |record| &*record.zone);
-        let all = zones.entry(zone).or_insert_with(|| Some(Vec::new()));
+        let all = zones.entry(zone_of(entry)).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
             let one = (now.since(entry.status.since), entry.peer.id);
             lost.push(one);
@@ -196,11 +195,26 @@ fn parent_in(tags: &MemberTags) -> Option<NodeId> {
 /// few dead members the walk over all others.
 fn may_be_partition(roster: &Roster, own_zone: &str) -> bool {
     let lost = roster.present_len() - roster.reachable_len();
-    let is_of_other_zone =
-        |entry: &RosterEntry| entry.reported_record().is_some_and(|record| !["", own_zone].contains(&&*record.zone));
     let may_be_large_share = lost * PARTITION_SHARE > roster.reachable_len() || roster.has_had_workers();
-    let may_be_zone = || roster.has_had_zones() && roster.unreachable().any(is_of_other_zone);
+    let may_be_zone = || roster.has_had_zones() && is_any_zone_unreachable(roster, own_zone);
     lost >= PARTITION_MEMBERS_MIN && (may_be_large_share || may_be_zone())
+}
+
+/// Whether another zone has unreachable members, and none that runs and can be reached.
+fn is_any_zone_unreachable(roster: &Roster, own_zone: &str) -> bool {
+    let mut zones: BTreeSet<_> = roster.unreachable().map(zone_of).collect();
+    zones.remove("");
+    zones.remove(own_zone);
+    let mut others = roster.present().filter(|entry| entry.state != MemberState::Unreachable && !entry.has_ended());
+    while !zones.is_empty() {
+        let Some(entry) = others.next() else { return true };
+        zones.remove(zone_of(entry));
+    }
+    false
+}
+
+fn zone_of(entry: &RosterEntry) -> &str {
+    entry.reported_record().map_or("", |record| &record.zone)
 }
 
 /// The members on each side of the partition, as this member sees them.
