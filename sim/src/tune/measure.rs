@@ -54,6 +54,8 @@ const CRASH_RUN_LASTS: Span = Span::from_secs(86_400);
 
 /// A confirmation is made in this many batches of runs. It ends after the first one in which a wish is not met.
 const BATCHES: usize = 4;
+/// A batch of a large cluster has more crashes, so that this many runs can be made side by side.
+const RUNS_PER_BATCH_MIN: usize = 2;
 
 /// How much is measured, and with which seeds.
 #[derive(Clone, Copy, Debug)]
@@ -210,10 +212,11 @@ impl TrialPlan {
     /// The next runs: `lives` that measure ejections, and some of the crashes that are `wanted` and not yet `done`.
     fn batch(&self, lives: usize, done: usize, wanted: usize) -> impl Iterator<Item = PlannedRun> {
         let left = wanted - done;
-        let each = (self.crashes.topology.nodes / MEMBERS_PER_CRASH).max(1);
+        let each = (self.crashes.topology.nodes / MEMBERS_PER_CRASH).clamp(1, CRASHES_FOR_P99 / RUNS_PER_BATCH_MIN);
+        let in_batch = left.min((CRASHES_FOR_P99 / BATCHES).max(each * RUNS_PER_BATCH_MIN));
         // Each ejection costs every member a datagram, so their traffic grows with the cluster.
         let needs_traffic = done == 0 && self.effort.has_all_members && self.share_of_members < 1.0;
-        let crashes = (0..left.min(CRASHES_FOR_P99 / BATCHES)).step_by(each).map(move |planned| PlannedRun::Crashes {
+        let crashes = (0..in_batch).step_by(each).map(move |planned| PlannedRun::Crashes {
             count: (left - planned).min(each),
             traffic_for: (needs_traffic && planned == 0).then_some(WHOLE_TRAFFIC_FOR),
         });
