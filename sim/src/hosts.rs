@@ -343,7 +343,7 @@ impl HostSelector {
         match &self.terms[..] {
             [HostTerm::Any(1)] => format!("a random {one}"),
             [HostTerm::Any(count)] => format!("{count} random {many}"),
-            [HostTerm::AnyShare(share)] => format!("a random {} of the {many}", Share(*share)),
+            [HostTerm::AnyShare(share)] => format!("a random {} % of the {many}", (share * 1e4).round() / 1e2),
             [HostTerm::AnyZone] => format!("the {many} of a random zone"),
             [HostTerm::Zone(zone)] => format!("the {many} of zone {zone}"),
             [HostTerm::All] => format!("all {many}"),

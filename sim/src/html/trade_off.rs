@@ -54,7 +54,8 @@ pub(super) fn section(advice: &TuneAdvice) -> String {
     let mut html = format!("<h2>{}</h2>\n<div class=\"cards\">", escape(&advice.headline()));
     for (name, lines) in advice.figures() {
         let value = lines[0].replace("NOT MET", "<strong class=\"fail\">not met</strong>");
-        let _ = write!(html, "<div><h3>{name}</h3><p>{value}</p><small>{}</small></div>", lines[1]);
+        let basis = lines[1..].join(";<br>");
+        let _ = write!(html, "<div><h3>{name}</h3><p>{value}</p><small>{basis}</small></div>");
     }
     html += "</div>\n";
     for reason in advice.reasons() {

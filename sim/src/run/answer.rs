@@ -23,7 +23,7 @@ const TIMES: [(&str, &str); 5] = [
 
 /// The counts that mean harm, each with what it counts.
 const HARMS: [(&str, &str); 6] = [
-    ("ejections", "Times that a member was taken out, although it ran and was not cut off"),
+    ("ejections", "Needless ejections, of members that only paused or were hard to reach"),
     ("members_called_down_wrongly", "Healthy members that were reported as unreachable"),
     ("drains_unconfirmed", "Confirmations of a drain that did not come in time"),
     ("imports_dropped", "Times that a running instance of another region lost its calls"),
@@ -45,7 +45,7 @@ impl<'a> Answer<'a> {
     fn what_happened(&self) -> Vec<String> {
         let nodes = self.scenario.topology.nodes;
         let lasts = self.scenario.lasts;
-        let mut lines = vec![format!("A cluster of {nodes} has a timeline of {lasts}.")];
+        let mut lines = vec![format!("A cluster of {nodes} members runs for {lasts}.")];
         lines.extend(story::steps(self.scenario));
         if self.runs.len() > 1 {
             let basis = "Counts are sums, times the worst, and each fault is from its costliest run.";
@@ -156,10 +156,13 @@ impl<'a> Answer<'a> {
         let harms = HARMS.iter().filter(|(figure, _)| self.sum(figure) > 0.0);
         let mut lines: Vec<String> = harms.map(|(figure, what)| format!("{what}: {}.", self.sum(figure))).collect();
         lines.extend(self.worst("ejected_last_ms").map(|at| format!("A running member was last taken out at {at}.")));
-        lines.extend(self.worst("well_out_max_s").map(|span| format!("A view lacked a healthy member for {span}.")));
         let unlisted_s = |run: &&RunOutcome| run.figures.get("unlisted_max_s").copied().unwrap_or_default();
         let worst = self.runs.iter().max_by(|one, other| unlisted_s(one).total_cmp(&unlisted_s(other)));
-        lines.extend(worst.and_then(|run| unlisted_members(&run.figures)));
+        let unlisted = worst.and_then(|run| unlisted_members(&run.figures));
+        let missing_for =
+            self.worst("well_out_max_s").filter(|span| Some(span) != self.worst("unlisted_max_s").as_ref());
+        lines.extend(missing_for.map(|span| format!("A view lacked a healthy member for {span}.")));
+        lines.extend(unlisted);
         lines.extend(self.lost_calls());
         lines.extend(self.about_faults(Self::cost_of_fault));
         let unknown = self.detections_ms().filter(|ms| ms.is_infinite()).count();

@@ -104,7 +104,7 @@ impl TuneAdvice {
         if self.verdict == SearchResult::NothingFits {
             lines.extend(self.wishes.stated().filter_map(|wish| self.unmet(wish)));
         }
-        if !self.is_offered() {
+        if !self.is_offered() || self.costs_calls(self.answer_row()) {
             lines.extend(self.ways_on());
         }
         for row in &self.candidates {
@@ -115,9 +115,10 @@ impl TuneAdvice {
         lines
     }
 
-    /// What a user without an answer can change, beside picking a choice.
+    /// What a user can change, beside picking a choice, if there is no answer or more calls fail with it.
     fn ways_on(&self) -> impl Iterator<Item = String> {
         let limit = match self.limit {
+            _ if self.is_offered() => None,
             Some(SearchLimit::Time) => Some("The time was up; raise --time-max for a longer search."),
             Some(SearchLimit::Candidates) => Some("No further settings could be tried; raise --candidates for more."),
             // The files of 0.1.3 do not say which limit it was.

@@ -78,7 +78,10 @@ impl Wish {
         limit.is_finite().then(|| match self {
             Self::Detection => format!("--detect-p99 {}s", (limit / 100.0).ceil() / 10.0),
             Self::Partition => format!("--partition-p95 {}s", (limit / 100.0).ceil() / 10.0),
-            Self::Ejections => format!("--ejections {}/hour", (limit / HOURS_PER_MONTH).ceil()),
+            Self::Ejections => {
+                let (count, period) = per_period(limit);
+                format!("--ejections {}/{period}", count.ceil())
+            }
             Self::Traffic => format!("--budget {}kbit/s", (limit * 8.0 / 100.0).ceil() / 10.0),
         })
     }
@@ -90,14 +93,18 @@ impl Wish {
             Self::Detection | Self::Partition => format!("{:.2} s", value / 1e3),
             Self::Ejections if value == 0.0 => "none".to_owned(),
             Self::Ejections => {
-                let per = |(period, hours): (&'static str, f64)| (value / HOURS_PER_MONTH * hours, period);
-                let (count, period) =
-                    PERIODS.map(per).into_iter().find(|(count, _)| *count >= 1.0).unwrap_or((value, "month"));
+                let (count, period) = per_period(value);
                 format!("{}/{period}", if count < 10.0 { (count * 10.0).round() / 10.0 } else { count.round() })
             }
             Self::Traffic => format!("{:.2} kbit/s", value * 8.0 / 1e3),
         }
     }
+}
+
+/// A monthly rate as a count in the shortest period that has at least one.
+fn per_period(per_month: f64) -> (f64, &'static str) {
+    let per = |(period, hours): (&'static str, f64)| (per_month / HOURS_PER_MONTH * hours, period);
+    PERIODS.map(per).into_iter().find(|(count, _)| *count >= 1.0).unwrap_or((per_month, "month"))
 }
 
 impl WishLimits {

@@ -80,8 +80,15 @@ fn ejections_by_rare_pauses_follow_their_frequency() {
     let (code, text) = sim(Path::new("."), &format!("{question} 2s/730h"));
     assert!(code == 0 && text.contains("\nKeep "), "{text}");
     assert!(text.contains("60 in 60 pauses of 2s, so at most 1.4/week with 95 % confidence"), "{text}");
-    let (code, text) = sim(Path::new("."), &format!("{question} 2s/24h"));
-    assert!(code == 0 && text.contains("--tuning machine_pause=2s") && text.contains("0 in 60 pauses"), "{text}");
+
+    let dir = tempfile::tempdir().expect("a directory");
+    let (code, text) = sim(dir.path(), &format!("{question} 2s/72h --candidates 3 --html a.html"));
+    assert!(code == 0 && text.contains("--tuning machine_pause=2s"), "{text}");
+    let page = fs::read_to_string(dir.path().join("a.html")).expect("it was written");
+    // More calls fail with the answer, so the user learns how to keep the settings.
+    for words in ["0 in 60 pauses", "otherwise 0 in", "relax the wishes to about --ejections 3/day"] {
+        assert!(text.contains(words) && page.contains(words), "no {words} in {text}");
+    }
 }
 
 #[test]
