@@ -31,11 +31,27 @@ pub(crate) struct StallFigures {
     /// The figures from records, in a cluster with members of earlier releases.
     published: BTreeMap<NodeId, Duration>,
     in_last_heartbeat: Option<StallFigureList>,
+    /// What that list was made from. `None` once the figure of another member has changed.
+    last_basis: Option<ListBasis>,
+}
+
+/// What a list depends on, beside the figures of other members.
+#[derive(Clone, Copy, PartialEq, Debug)]
+struct ListBasis {
+    to: NodeId,
+    roster_revision: u64,
+    own_figure: Duration,
 }
 
 impl StallFigures {
     pub(super) fn new(now: Time) -> Self {
-        Self { own: OwnStalls::new(now), listed: BTreeMap::new(), published: BTreeMap::new(), in_last_heartbeat: None }
+        Self {
+            own: OwnStalls::new(now),
+            listed: BTreeMap::new(),
+            published: BTreeMap::new(),
+            in_last_heartbeat: None,
+            last_basis: None,
+        }
     }
 
     /// The figure of another member; zero if none is known.
@@ -91,6 +107,10 @@ impl StallFigures {
 
     /// The list for a heartbeat, unless the last had the same. A lost heartbeat causes a probe, whose answer has it.
     pub(crate) fn changed_list_for(&mut self, to: NodeId, roster: &Roster) -> Option<StallFigureList> {
+        let basis = ListBasis { to, roster_revision: roster.revision(), own_figure: self.own.figure() };
+        if self.last_basis.replace(basis) == Some(basis) {
+            return None;
+        }
         let list = self.list_for(to, roster);
         let before = std::mem::replace(&mut self.in_last_heartbeat, list.clone());
         list.filter(|list| before.as_ref() != Some(list))
@@ -103,11 +123,15 @@ impl StallFigures {
         let is_same_ring = StallFigureList::checksum(members().skip(1)) == list.successors;
         let usable = if is_same_ring { NEAR_SUCCESSORS - distance } else { 1 };
         for (id, steps) in members().zip(&list.steps).take(usable).filter(|(_, steps)| **steps > 0) {
-            self.listed.insert(id, (from_steps(*steps), now));
+            let figure = from_steps(*steps);
+            if self.listed.insert(id, (figure, now)).is_none_or(|(before, _)| before != figure) {
+                self.last_basis = None;
+            }
         }
     }
 
     pub(crate) fn set_published(&mut self, id: NodeId, figure: Duration) {
+        self.last_basis = None;
         match to_steps(figure) {
             0 => self.published.remove(&id),
             steps => self.published.insert(id, from_steps(steps)),
@@ -116,13 +140,18 @@ impl StallFigures {
 
     /// Forgets the figure of a process that has ended.
     pub(crate) fn forget(&mut self, id: NodeId) {
+        self.last_basis = None;
         self.listed.remove(&id);
     }
 
     pub(super) fn remove_outdated(&mut self, now: Time, probe_interval: Duration) {
         let kept = KEPT.max(probe_interval * KEPT_PROBE_INTERVALS);
         self.own.decay(now);
+        let before = self.listed.len();
         self.listed.retain(|_, (_, at)| now.since(*at) <= kept);
+        if self.listed.len() < before {
+            self.last_basis = None;
+        }
     }
 
     fn knows_no_other(&self) -> bool {
@@ -196,7 +225,10 @@ mod tests {
         assert_eq!(figures.list_for(ids[2], &roster), None);
         assert_eq!(figures.changed_list_for(ids[49], &roster).unwrap().steps, [0, 0, 0, 5]);
         assert_eq!(figures.changed_list_for(ids[49], &roster), None);
+        figures.set_published(ids[0], ms(200));
+        assert_eq!(figures.changed_list_for(ids[49], &roster).unwrap().steps, [0, 2, 0, 5]);
         figures.remove_outdated(Time::from(KEPT + ms(1)), ms(450));
         assert_eq!(figures.of(ids[2]), ms(0));
+        assert_eq!(figures.changed_list_for(ids[49], &roster).unwrap().steps, [0, 2]);
     }
 }
