@@ -138,7 +138,8 @@ fn is_rare(step: &Step) -> bool {
 fn rare_ejections_per_hour(scenario: &Scenario) -> f64 {
     let mut once = scenario.clone();
     once.lasts = Span::from_secs(15);
-    let Some(step) = once.timeline.iter_mut().map(|step| step.get_mut()).find(|step| is_rare(step)) else { return 0.0 };
+    let Some(step) = once.timeline.iter_mut().find(|step| is_rare(step.get_ref())) else { return 0.0 };
+    let step = step.get_mut();
     let every = step.every.take().expect("it is repeated");
     step.at = Span::from_secs(5);
     let ejections: f64 = runs(&once, RARE_PAUSE_RUNS).iter().map(|outcome| outcome.figures["ejections"]).sum();

@@ -182,7 +182,7 @@ impl RollCall {
             prober.send_unawaited_ping(*peer);
         }
         self.pass_at = now;
-        self.passes = self.passes + 1;
+        self.passes += 1;
     }
 
     /// A member whose successor is on the same side has noticed nothing. Those that are told tell the next ones.
