@@ -38,6 +38,7 @@ pub enum DetectorMechanism {
     FewSuspicions,
     FailureLimit,
     PartitionHold,
+    LateReports,
 }
 
 #[cfg(feature = "hostile")]
@@ -77,6 +78,7 @@ impl DetectorMechanism {
         Self::FewSuspicions,
         Self::FailureLimit,
         Self::PartitionHold,
+        Self::LateReports,
     ];
 }
 

@@ -5,6 +5,7 @@ mod changes;
 pub(super) mod forget;
 mod lists;
 pub(super) mod measurement;
+mod overdue;
 pub(super) mod partition;
 pub(super) mod pauses;
 #[cfg(test)]

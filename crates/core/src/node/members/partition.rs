@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::overdue::OverdueMembers;
 use crate::detector::DetectorMechanism;
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
 use crate::membership::roster::{Roster, RosterEntry};
@@ -40,6 +41,7 @@ pub(super) struct SuspectedPartition {
     lost_together: BTreeSet<NodeId>,
     /// Their number, where a parent counts as one with its workers.
     lost_parents: usize,
+    overdue: OverdueMembers,
     /// How many members were unreachable when the program was last told about the partition.
     reported_len: usize,
 }
@@ -71,7 +73,7 @@ impl SuspectedPartition {
     /// Checks whether a partition is suspected now. If a partition that the program was told about is over, returns the
     /// event that says so.
     fn check(&mut self, now: Time, roster: &Roster, own: OwnPlace<'_>, is_cut_off: bool) -> Option<Event> {
-        self.lost_together = find_lost_together(now, roster, own);
+        self.lost_together = find_lost_together(now, roster, own, &self.overdue);
         self.lost_parents = count_parents(roster, own, self.lost_together.iter().copied());
         if is_cut_off || !self.lost_together.is_empty() {
             self.since.get_or_insert(now);
@@ -130,6 +132,11 @@ impl Node {
 
     /// Checks for a partition, and reports it. If changed states wait to be reported, it is reported with them.
     pub(in crate::node) fn review_partition(&mut self, now: Time, out: &mut Outbox) {
+        let is_alone = self.is_cut_off() || self.roster.reachable_len() == 0;
+        self.members.partition.overdue.note_own_state(now, self.detector.counters.stalls, is_alone);
+        if self.uses(DetectorMechanism::LateReports) {
+            self.members.partition.overdue.update(now, &self.roster, self.config.tuning.detector.evict_after);
+        }
         self.check_partition(now, out);
         if self.reports.next_states().is_none() {
             self.report_partition(out);
@@ -143,7 +150,7 @@ impl Node {
 }
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
-fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>) -> BTreeSet<NodeId> {
+fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
     if !may_be_partition(roster, own.zone) {
         return BTreeSet::new();
     }
@@ -154,7 +161,7 @@ fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>) -> BTreeSet
         present.push(entry.peer.id);
         let all = zones.entry(zone_of(entry)).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
-            let one = (now.since(entry.status.since), entry.peer.id);
+            let one = (overdue.lost_for(now, entry), entry.peer.id);
             lost.push(one);
             all.iter_mut().for_each(|all| all.push(one));
         } else {
@@ -299,6 +306,40 @@ mod tests {
             nodes.run(Duration::from_secs(120));
             assert_eq!(nodes.node(1).partition_since().is_some(), is_suspected);
             assert_eq!(nodes.node(1).digest().live_members, if is_suspected { 12 } else { 3 });
+        }
+    }
+
+    /// Five of 16 members are lost together. Each of the others in turn gets two of the reports late.
+    #[test]
+    fn a_member_that_got_reports_late_comes_to_suspect_the_partition_too() {
+        let lost = 12..=16;
+        for late in 1..=11 {
+            let mut nodes = TestNodes::joined(16);
+            nodes.run(Duration::from_secs(2));
+            lost.clone().for_each(|n| nodes.stop(n));
+            nodes.run(Duration::from_secs(12));
+            let now = nodes.now();
+            let roster = &mut nodes.node_mut(late).roster;
+            if roster.successors().next().is_some_and(|(_, state)| state == MemberState::Unreachable) {
+                // An observer that suspects no partition declares the member down, and all others follow.
+                continue;
+            }
+            for id in [NodeId(15), NodeId(16)] {
+                let entry = roster.get(id).expect("it is listed");
+                let mut update = entry.status.as_update(id, entry.peer.generation);
+                let peer = roster.remove(id).expect("it is listed").peer;
+                roster.insert(peer, MemberState::Reachable, now);
+                update.witnesses = 3;
+                assert!(roster.apply_update(&update, now));
+            }
+            nodes.run(Duration::from_secs(2));
+            assert_eq!(nodes.node(late).partition_since(), None, "three and two are too few");
+            nodes.run(Duration::from_secs(45));
+            let last =
+                nodes.events_of(late).filter(|e| matches!(e, Event::PartitionOver | Event::PartitionSuspected(_)));
+            assert!(matches!(last.last(), Some(Event::PartitionSuspected(_))), "at {late}");
+            nodes.run(Duration::from_secs(150));
+            assert_eq!(nodes.node(1).digest().live_members, 16, "member {late} declared the other side down");
         }
     }
 }
