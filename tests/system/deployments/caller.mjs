@@ -12,6 +12,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 const { Member, byName } = createRequire(import.meta.url)("../../../bindings/node");
 const STALL = 800;
 const STALL_EVERY = 3100;
+/** A drain waits 1.5 s for a pick, so no pick may meet two stalls. */
+const BETWEEN_STALLS = 200;
 const BURST = 30;
 const LOOPS = 4;
 
@@ -24,6 +26,8 @@ const open = new Set();
 const report = (line) => writeSync(1, `${line}\n`);
 let isCalling = false;
 let isStallDue = false;
+let mayStall = Promise.resolve();
+let stallTimer;
 let number = 0;
 
 /** The worst moment for a stall: the instance and the connection are chosen, and nothing is sent yet. */
@@ -32,6 +36,8 @@ function stallIfDue() {
   isStallDue = false;
   report("stalled");
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, STALL);
+  stallTimer.refresh();
+  mayStall = sleep(BETWEEN_STALLS);
 }
 
 async function picked(key, send) {
@@ -71,7 +77,7 @@ function keyAt(port) {
 const commands = {
   begin() {
     isCalling = true;
-    setInterval(() => (isStallDue = true), STALL_EVERY);
+    stallTimer = setInterval(() => (isStallDue = true), STALL_EVERY);
     Array.from({ length: LOOPS }, async () => {
       while (isCalling) await post("steady").then(() => sleep(100 * Math.random()));
     });
@@ -79,7 +85,8 @@ const commands = {
   burst(port) {
     for (const kind of ["slow", ...Array(BURST).fill("burst")]) post(kind, keyAt(port));
   },
-  stall(port) {
+  async stall(port) {
+    await mayStall;
     isStallDue = true;
     post("stalled", keyAt(port));
   },
