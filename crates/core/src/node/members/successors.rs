@@ -67,6 +67,7 @@ fn claim_of(entry: &RosterEntry) -> Option<NameClaim> {
 mod tests {
     use std::time::Duration;
 
+    use crate::effect::Outbox;
     use crate::membership::NodeId;
     use crate::node::Config;
     use crate::node::tests::{TestNodes, config};
@@ -88,5 +89,23 @@ mod tests {
             assert!((6..=8).all(|old| nodes.node(n).reachability(NodeId(old)).is_none()), "at {n}");
             assert_eq!((nodes.node(n).digest().live_members, nodes.node(n).partition_since()), (8, None), "at {n}");
         }
+    }
+
+    /// The others have forgotten the seed, so none reports it. A member that is joining publishes no failure either.
+    #[test]
+    fn the_successor_of_a_seed_becomes_ready_although_only_it_lists_that_seed() {
+        let mut nodes = TestNodes::joined(4);
+        nodes.run(Duration::from_secs(2));
+        nodes.stop(2);
+        nodes.start(Config { name: config(2, 1, &[]).name, ..config(22, 1, &[1, 2]) });
+        nodes.run(Duration::from_millis(50));
+        assert!(nodes.node(22).reachability(NodeId(2)).is_some() && !nodes.node(22).is_ready());
+        let now = nodes.now();
+        for n in [1, 3, 4] {
+            nodes.node_mut(n).remove_replaced(now, NodeId(2), &mut Outbox::default());
+        }
+        nodes.run(Duration::from_secs(20));
+        assert!(nodes.node(22).is_ready());
+        assert!(nodes.node(22).reachability(NodeId(2)).is_none());
     }
 }

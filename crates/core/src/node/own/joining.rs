@@ -49,6 +49,10 @@ const SLOW_PAGE_AFTER: Duration = Duration::from_secs(2);
 /// its cluster.
 const REMEMBERED_SEARCH: Duration = Duration::from_secs(1);
 
+/// Longest wait for the answer of a member with the same name. One question ends sooner, but the address of a lost seed
+/// is asked again and again.
+const NAMESAKE_WAIT_MAX: Duration = Duration::from_secs(6);
+
 /// After this many rounds of asking all seeds without an answer, the operator is warned.
 const SEED_ROUNDS_BEFORE_WARNING: u32 = 6;
 
@@ -94,8 +98,8 @@ pub(in crate::node) struct Joining {
     is_lack_reported: bool,
     /// Whether the program no longer waits for a seed.
     may_start_alone: bool,
-    /// Whether this member has joined. It is also ready, unless a member with the same name may still answer.
-    is_joined: bool,
+    /// When this member has joined. It is also ready, unless a member with the same name may still answer.
+    joined_at: Option<Time>,
     ready_at: Option<Time>,
     /// Members with the same name as this one, and whether they had it when this one joined.
     namesakes: BTreeMap<NodeId, bool>,
@@ -119,7 +123,7 @@ impl Joining {
             lacks_records: true,
             is_lack_reported: false,
             may_start_alone: false,
-            is_joined: false,
+            joined_at: None,
             ready_at: None,
             namesakes: BTreeMap::new(),
             has_warned: false,
@@ -434,7 +438,7 @@ impl Node {
         self.own.joining.may_start_alone = true;
         // A joining member publishes no failure, so a source that has died stays a suspect.
         let reaches_none = || self.roster.present().all(|entry| entry.state != MemberState::Reachable);
-        if !self.own.joining.is_joined && (self.is_cut_off() || reaches_none()) {
+        if self.own.joining.joined_at.is_none() && (self.is_cut_off() || reaches_none()) {
             self.become_joined(out);
         }
     }
@@ -442,18 +446,22 @@ impl Node {
     /// Notes that the node has joined and fetched all records. It is ready as soon as no other member with the same
     /// name can still answer.
     fn become_joined(&mut self, out: &mut Outbox) {
-        self.own.joining.is_joined = true;
+        self.own.joining.joined_at.get_or_insert(self.clock.now());
         self.become_ready(out);
     }
 
     pub(in crate::node) fn become_ready(&mut self, out: &mut Outbox) {
-        let is_asked = |entry: &RosterEntry| entry.is_alive() && self.contacts.is_asking(entry.peer.addr);
-        let may_answer = |id: &NodeId| self.roster.get(*id).is_some_and(is_asked);
-        let is_waiting = || self.own.joining.namesakes.keys().any(may_answer) || self.lacks_rules_of_seed();
-        if self.own.joining.is_joined && !self.own.joining.is_ready() && !is_waiting() {
+        let Some(joined_at) = self.own.joining.joined_at else { return };
+        if !self.own.joining.is_ready() && !self.awaits_namesake(joined_at) && !self.lacks_rules_of_seed() {
             self.own.joining.become_ready(self.clock.now());
             out.events.push(Event::Ready);
         }
+    }
+
+    fn awaits_namesake(&self, joined_at: Time) -> bool {
+        let is_asked = |entry: &RosterEntry| entry.is_alive() && self.contacts.is_asking(entry.peer.addr);
+        let may_answer = |id: &NodeId| self.roster.get(*id).is_some_and(is_asked);
+        self.clock.now().since(joined_at) < NAMESAKE_WAIT_MAX && self.own.joining.namesakes.keys().any(may_answer)
     }
 
     /// Handles a live member with the name of this one. If it had the name before this member joined, this member
