@@ -99,6 +99,12 @@ fn doctor_tells_of_the_weight_0_of_marked_instances_and_of_what_a_restart_keeps(
 }
 
 #[test]
+fn explain_names_the_namespace_of_an_instance() {
+    let (_a, http) = Process::agent("a", &["--service", "name=pay,addr=h:1,namespace=test"]);
+    says(&http, &["explain", "pay"], "gets calls; only callers in the namespace test find it");
+}
+
+#[test]
 fn explain_and_doctor_name_the_region_that_takes_the_calls() {
     let (_us, us) = Process::agent("us", &["--datacenter", "us", "--export", "*", "--service", "name=pay,addr=h:1"]);
     let peer = format!("us=http://{us}");

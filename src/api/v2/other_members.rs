@@ -57,7 +57,8 @@ pub(super) async fn change_instance(
         (true, true) => format!("instance {:?} of a stopped agent is withdrawn", id.as_str()),
         (true, false) => format!("instance {:?} of a stopped agent has this change when it returns", id.as_str()),
         (false, false) if stays_in_maintenance(&change, &changed.record) => format!(
-            "instance {:?} is still in maintenance; if all of {name} is, run tidings maint off at that agent",
+            "instance {:?} is still in maintenance: either its program has set that status, and must end it, or all of \
+             {name} is in maintenance, which tidings maint off at that agent ends",
             id.as_str()
         ),
         (false, _) => format!("instance {:?} of {name} {}", id.as_str(), outcome(&changed)),

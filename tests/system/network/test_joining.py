@@ -91,6 +91,14 @@ def test_second_address(network: Network) -> None:
     wait_for_web([joiner], [seed])
 
 
+def test_explain_names_an_instance_on_the_loopback_of_another_machine(network: Network) -> None:
+    seed = Host(network, "10.9.0.1").start("seed", "--service", "name=web,addr=127.0.0.1:8080").wait_until_ready()
+    joiner = Host(network, "10.9.0.2").start("joiner", "--join", with_port(seed.ip)).wait_until_ready()
+    trouble = "loopback address of another machine"
+    assert trouble in joiner.cli("explain", "web", "--output", "table")
+    assert trouble not in seed.cli("explain", "web", "--output", "table")
+
+
 def test_advertised_second_address(network: Network) -> None:
     results = []
     for first, second, other in [("10.9.0.1", "10.9.1.1", "10.9.0.2"), ("fd00::3", "fd01::1", "fd00::2")]:

@@ -463,7 +463,7 @@ pub enum StartError {
     #[error(transparent)]
     Drive(DriverStartError),
     /// No join target answered in time.
-    #[error("could not join through any of {join:?} within {waited:?}: {}", refusal_text(.refusal))]
+    #[error("could not join through {} within {waited:?}: {}", targets_text(.join), refusal_text(.refusal))]
     NotJoined {
         /// The join targets.
         join: Vec<String>,
@@ -478,6 +478,10 @@ pub enum StartError {
 }
 
 tidings_core::debug_as_message!(StartError);
+
+pub(super) fn targets_text(join: &[String]) -> String {
+    if join.is_empty() { "its saved members (no join target is set)".to_owned() } else { format!("any of {join:?}") }
+}
 
 fn refusal_text(refusal: &Option<Warning>) -> String {
     match refusal {
@@ -504,6 +508,13 @@ mod tests {
     use crate::store::data_dir::DataDirError;
     use tidings_core::membership::NodeId;
     use tidings_core::view::{LookupError, Status};
+
+    #[test]
+    fn a_failed_join_through_saved_members_says_that_no_target_is_set() {
+        let error = StartError::NotJoined { join: Vec::new(), waited: Duration::from_secs(1), refusal: None };
+        let error = error.to_string();
+        assert!(error.contains("no join target is set") && !error.contains("[]"), "{error}");
+    }
 
     #[tokio::test]
     async fn a_start_that_must_join_fails_without_an_answer_and_frees_the_port() {

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::StartError;
+use super::builder::targets_text;
 use crate::driver::join_diagnosis::JoinDiagnosis;
 use crate::identity::IdentityError;
 
@@ -43,7 +44,7 @@ impl fmt::Display for DiagnosedStartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (&self.error, &self.diagnosis) {
             (StartError::NotJoined { join, waited, .. }, Some(diagnosis)) => {
-                write!(f, "could not join through any of {join:?} within {waited:?}: {diagnosis}")
+                write!(f, "could not join through {} within {waited:?}: {diagnosis}", targets_text(join))
             }
             (error, _) => error.fmt(f),
         }

@@ -125,7 +125,10 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         let found = format!("{dropped} log lines were dropped {lately}");
         report.say(Grade::Warn, "log", found, "look at the program that reads the agent's standard error");
     }
-    if of("neighbours") > 0 && of("neighbours_connected") == 0 && !report.is_only_member {
+    let lacks_connections = of("neighbours") > 0 && of("neighbours_connected") == 0 && !report.is_only_member;
+    if lacks_connections && report.has_just_started {
+        report.say(Grade::Skipped, "neighbours", "the agent has just started, and has no TCP connection yet", "");
+    } else if lacks_connections {
         report.say(
             Grade::Warn,
             "neighbours",

@@ -51,6 +51,9 @@ const SLOW: Duration = Duration::from_millis(500);
 /// Largest difference in seconds between the clocks of the agent and this machine that is not reported.
 const CLOCK_SECONDS_MAX: i64 = 2;
 
+/// A member opens its first connection to a neighbour within this time after its start.
+const NEIGHBOURS_CONNECTED_WITHIN: Duration = Duration::from_secs(10);
+
 /// Look for problems, and suggest what to do.
 ///
 /// The command looks from the point of view of one agent, which also reports what it knows about all other members. It
@@ -91,6 +94,7 @@ pub(super) struct DoctorReport {
     has_cut_link: bool,
     /// Whether the agent is the only reachable member.
     is_only_member: bool,
+    has_just_started: bool,
     has_data_dir: bool,
     has_large_records: bool,
     /// Whether the agent is in the mode `refuse`, in which cluster keys do not matter.
@@ -288,6 +292,7 @@ fn clock(report: &mut DoctorReport, date: Option<&str>, now: Timestamp) {
 }
 
 fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
+    report.has_just_started = Duration::from_millis(agent.uptime_ms) < NEIGHBOURS_CONNECTED_WITHIN;
     let name = format!("{} in cluster {}", agent.member.member, agent.cluster);
     if agent.isolated {
         let next = if report.needs_identities {

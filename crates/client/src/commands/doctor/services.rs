@@ -1,7 +1,6 @@
 //! Findings about services and their instances.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Instance;
@@ -9,8 +8,9 @@ use tidings_core::records::Instance;
 use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::outages::{gone, outage_name};
 use crate::commands::situation;
+use crate::commands::troubles::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK, RemoteMembers};
 use crate::output::notices::{ClusterNotices, service_arguments};
-use crate::v2::{AddressMismatchesJson, InstanceJson, MemberJson, ServiceSummaryJson, ServicesJson, ViewJson};
+use crate::v2::{AddressMismatchesJson, InstanceJson, ServiceSummaryJson, ServicesJson, ViewJson};
 
 pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson) {
     let names = |is_meant: &dyn Fn(&ServiceSummaryJson) -> bool| -> Vec<String> {
@@ -103,24 +103,13 @@ pub(super) fn about_marks(report: &mut DoctorReport, view: &ViewJson) {
     }
 }
 
-/// An instance on loopback cannot be reached from other machines. There, a call may even reach another program.
 pub(super) fn about_addresses(report: &mut DoctorReport, view: &ViewJson) {
-    let is_loopback =
-        |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.to_canonical().is_loopback());
-    let machine = |member: &MemberJson| member.addr.ip().to_canonical();
-    let own = view.members.iter().find(|member| member.is_self).map(machine);
-    let is_remote = |member: &&MemberJson| !machine(member).is_loopback() && Some(machine(member)) != own;
-    let remote: BTreeSet<&String> =
-        view.members.iter().filter(is_remote).map(|member| &member.member_id).collect_tree();
-    let is_out_of_reach =
-        |one: &&InstanceJson| remote.contains(&one.member_id) && is_loopback(&one.record.address.host.to_string());
-    let found: Vec<String> = view.instances.iter().filter(is_out_of_reach).map(shown).collect();
+    let remote = RemoteMembers::among(&view.members);
+    let found: Vec<String> = view.instances.iter().filter(|one| remote.has_on_loopback(one)).map(shown).collect();
     if found.is_empty() {
         report.ok("addresses", "no instance of another machine is on loopback");
     } else {
-        let found =
-            format!("on the loopback address of another machine, and out of reach from here: {}", named(&found));
-        report.say(Grade::Warn, "addresses", found, "let the program listen on 0.0.0.0, and register that address");
+        report.say(Grade::Warn, "addresses", format!("{ON_REMOTE_LOOPBACK}: {}", named(&found)), LEAVE_LOOPBACK);
     }
 }
 

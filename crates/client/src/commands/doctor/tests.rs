@@ -55,6 +55,15 @@ fn a_cut_link_is_the_likely_cause_of_a_suspect_member_and_of_its_lost_probes_and
 }
 
 #[test]
+fn missing_tcp_connections_are_no_warning_just_after_a_start() {
+    for (has_just_started, warnings) in [(true, 0), (false, 1)] {
+        let mut report = DoctorReport { has_just_started, ..DoctorReport::default() };
+        about_stats(&mut report, &counters(json!({ "neighbours": 1 })));
+        assert_eq!(report.count(Grade::Warn), warnings);
+    }
+}
+
+#[test]
 fn an_unreachable_member_is_not_reported_again_as_disagreeing() {
     let member = |name: &str, state: &str| json!({ "member": name, "state": state });
     let agreement = typed(json!({ "agreeing": 2, "members": 3, "share": 0.7, "fingerprint": "" }));
