@@ -88,7 +88,7 @@ fn blocked_udp_is_named_in_the_last_line() {
 }
 
 /// Returns why a member cannot join a seed behind a relay that passes only some datagrams.
-async fn diagnosis_behind_relay(passes: impl Fn(&[u8]) -> bool) -> String {
+async fn diagnosis_behind_relay(mut passes: impl FnMut(&[u8]) -> bool) -> String {
     let relay = tokio::net::UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
     let front = relay.local_addr().expect("it is bound");
     // The seed advertises the relay, so that the member cannot go around it.
@@ -114,6 +114,18 @@ async fn diagnosis_behind_relay(passes: impl Fn(&[u8]) -> bool) -> String {
 async fn a_path_that_drops_large_datagrams_is_named() {
     let found = diagnosis_behind_relay(|datagram| datagram.len() < 1_200).await;
     assert!(found.contains("small UDP datagrams, but not large ones"), "{found}");
+}
+
+#[tokio::test]
+async fn a_seed_that_ends_after_a_small_datagram_is_not_taken_for_a_small_mtu() {
+    let mut has_ended = false;
+    let passes = |datagram: &[u8]| {
+        let is_gossip = datagram[0] < QUIC_FIRST_BYTE;
+        has_ended |= is_gossip && datagram.len() >= 1_200;
+        is_gossip && !has_ended
+    };
+    let found = diagnosis_behind_relay(passes).await;
+    assert!(found.contains("has just stopped answering"), "{found}");
 }
 
 #[tokio::test]

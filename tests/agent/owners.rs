@@ -137,6 +137,18 @@ async fn every_change_works_at_an_agent_that_is_not_the_owner() {
 }
 
 #[tokio::test]
+async fn maint_off_says_that_a_program_must_end_its_own_maintenance() {
+    let a = Agent::start("a", &[]);
+    let library = a.embedded(builder("lib", &[])).await;
+    let instance = web(80).with_id("lib1").with_status(tidings::InstanceStatus::Maintenance("backup".into()));
+    let _kept = soon(library.register(instance)).await.expect("it is registered");
+    a.wait_for_instances(1).await;
+    let said = a.run(0, "maint off lib1");
+    assert!(said.contains("still in maintenance: either its program has set that status"), "{said}");
+    assert_eq!(a.shows("lib", "lib1"), "1 maintenance");
+}
+
+#[tokio::test]
 async fn an_operators_weight_and_maintenance_survive_the_next_registration() {
     let a = Agent::start("a", &[]);
     let b = a.joining("b", &[]);

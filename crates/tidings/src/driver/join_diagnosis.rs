@@ -121,6 +121,8 @@ enum Obstacle {
     PortClosed,
     #[error("answers neither UDP nor TCP; check that a member runs there, and that no firewall drops UDP")]
     Silent,
+    #[error("has just stopped answering; it may be restarting or paused")]
+    FellSilent,
     #[error("cannot be reached: {0}")]
     Unreachable(std::io::Error),
     #[error(
@@ -228,7 +230,9 @@ async fn examine(
         }
         Ok(_) if shared.since_join_progress().is_some() => Obstacle::TransferStopped,
         Ok(_) if probe.ask(HelloSize::Largest, ANSWERS_WITHIN).await.is_ok() => Obstacle::NoRecords,
-        Ok(_) => Obstacle::SmallMtu,
+        // The seed may have ended or paused since its first answer.
+        Ok(_) if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_ok() => Obstacle::SmallMtu,
+        Ok(_) => Obstacle::FellSilent,
         Err(_) if accepts_tcp(seed).await => Obstacle::UdpBlocked,
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => Obstacle::PortClosed,
         Err(error) if error.kind() == ErrorKind::TimedOut => Obstacle::Silent,

@@ -23,3 +23,21 @@ pub fn warning_text(warning: &Warning, cluster: Option<&str>) -> String {
         _ => warning.to_string(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unknown_key_may_be_part_of_a_rotation() {
+        let text = |problem| warning_text(&Warning::Key { from: ([127, 0, 0, 1], 7900).into(), problem }, None);
+        assert!(text(KeyProblem::Unknown { id: 2 }).contains("; if this lasts beyond a change of the key, give all"));
+        assert!(text(KeyProblem::DoesNotOpen { id: 2 }).contains("; give all members a copy"));
+    }
+
+    #[test]
+    fn a_seed_that_refuses_this_member_is_not_called_silent() {
+        let text = warning_text(&Warning::NoSeedAnswers { seeds: 2, tries: 3 }, None);
+        assert!(text.starts_with("none of 2 seed addresses has let this member join after 3 tries"), "{text}");
+    }
+}
