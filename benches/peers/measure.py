@@ -26,7 +26,9 @@ from pathlib import Path
 from processes import GROUP_BASE, MEMBERS, PORT, SEED, ProcessGroup, enter_new_network, holds_within, start_member
 
 BUILDS = sys.argv[4:]
-SYSTEMS = BUILDS or ["tidings", "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
+# A system that is another one with further variables.
+VARIANTS = {"tidings-5s": ("tidings", {"PROBE_INTERVAL_S": "5"})}
+SYSTEMS = BUILDS or ["tidings", *VARIANTS, "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
 WORK = Path(sys.argv[1])
 TRIALS = int(sys.argv[2]) if len(sys.argv) > 2 else 10
 ALL_PHASES = ["idle", "lookup", "change", "kill", "silence", "leave", "freezes", "loss10", "loss30"]
@@ -73,8 +75,9 @@ class Cluster:
     def add(self):
         name = str(len(self.started) + 1)
         self.started[name] = time.time()
-        program = Path(self.system) if BUILDS else Path("target/release", self.system.lower())
-        self.members[name] = start_member(program, name, self.output)
+        system, variables = VARIANTS.get(self.system, (self.system, {}))
+        program = Path(system) if BUILDS else Path("target/release", system.lower())
+        self.members[name] = start_member(program, name, self.output, **variables)
         self.processes.append(self.members[name])
         return name
 
@@ -300,7 +303,7 @@ def circumstances():
     return {
         "date": time.strftime("%Y-%m-%d"),
         "machine": f"{os.cpu_count()} cores of {model[0]}, Linux {os.uname().release}",
-        "versions": {system: versions[system] for system in SYSTEMS},
+        "versions": {system: versions[system] for system in SYSTEMS if system not in VARIANTS},
         "rustc": run("rustc", "-V").split()[1],
         "trials": TRIALS,
     }

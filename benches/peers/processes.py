@@ -50,12 +50,12 @@ def enter_new_network() -> None:
     shell(f"ip link set lo up mtu 1500; nft '{RULES}'")
 
 
-def start_member(program: Path, name: str, reports: Path) -> ProcessGroup:
+def start_member(program: Path, name: str, reports: Path, **variables: str) -> ProcessGroup:
     """All members of a cluster append to one file of reports. Their logs are beside it."""
     return ProcessGroup(
         [program.resolve(), name, f"127.0.1.{name}:{PORT}", SEED],
         reports.with_name(f"{name}.log"),
-        env={"MEMBERS": str(MEMBERS)},
+        env={"MEMBERS": str(MEMBERS), **variables},
         stdout=reports,
         takes_input=True,
         group=GROUP_BASE + int(name),

@@ -41,8 +41,8 @@ ROWS = {
     "bytes": ("Idle: bytes/s", number),
     "wakes": ("Idle: wake-ups/s", number),
     "cpu": ("Idle: CPU ms/s", lambda share: number(share * 1000)),
-    "memory": ("Idle: memory, MiB", lambda size: number(size / 2**20)),
-    "heap": ("Idle: heap and stacks, MiB", lambda size: number(size / 2**20)),
+    "memory": ("Idle: resident memory, MiB", lambda size: number(size / 2**20)),
+    "heap": ("Idle: private memory, MiB", lambda size: number(size / 2**20)),
 }
 
 
@@ -71,7 +71,8 @@ def caption():
     versions = ", ".join(f"{system} {version}" for system, version in run["versions"].items())
     text = (
         f"Median [worst] of at least {run['trials']} trials with {RESULTS['members']} members. Lower is better. "
-        f"★ marks a figure that is better than that of tidings. All figures are from one run on {run['machine']}, "
+        "★ marks a figure that is better than that of tidings with its defaults; tidings-5s has a heartbeat interval "
+        f"of 5 s. All figures are from one run on {run['machine']}, "
         f"with rustc {run['rustc']}, {versions}."
     )
     return textwrap.wrap(text, 120, break_on_hyphens=False)
