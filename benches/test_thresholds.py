@@ -57,16 +57,17 @@ def test_tune_answers_the_readme_within_a_minute(simulator: str) -> None:
     )
 
 
+# The profile and the features are those of other steps, so that these share their builds.
 @pytest.mark.parametrize(
     "options",
     [
         pytest.param("--bench silent_host", marks=step("silent-host")),
-        pytest.param("--bench shards --features shards", marks=step("shards")),
-        pytest.param("--bench clients --features clients", marks=step("lost-calls")),
+        pytest.param("--bench shards --features clients,shards", marks=step("shards")),
+        pytest.param("--bench clients --features clients,shards", marks=step("lost-calls")),
     ],
 )
 def test_a_benchmark_meets_its_targets(options: str) -> None:
-    run("cargo", "bench", "--locked", "--package=tidings-benches", *options.split())
+    run("cargo", "bench", "--locked", "--profile=release", "--package=tidings-benches", *options.split())
 
 
 @step("day")
