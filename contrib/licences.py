@@ -14,6 +14,7 @@ def cargo(*arguments):
 
 def main(target):
     tree = cargo("tree", "--locked", "--package=tidings-agent", "--package=tidings-sim",
+                 "--package=tidings-python", "--package=tidings-node",
                  "--edges=normal,no-proc-macro", f"--target={target}", "--prefix=none", "--format={p}")
     used = {tuple(line.split()[:2]) for line in tree.splitlines()}
     packages = json.loads(cargo("metadata", "--locked", "--format-version=1"))["packages"]
@@ -25,7 +26,7 @@ def main(target):
     def add(path, owner):
         texts.setdefault(path.read_text(errors="replace").strip(), []).append(owner)
 
-    print("The programs tidings and tidings-sim contain these packages:\n")
+    print("The programs tidings and tidings-sim, and the libraries for Python and Node.js, are made of these packages:\n")
     for package in sorted(packages, key=lambda package: package["name"]):
         name = f"{package['name']} {package['version']}"
         source = package["repository"] or ""
@@ -37,7 +38,7 @@ def main(target):
         for path in sorted(files):
             add(path, name)
 
-    print("\nBoth also have the standard library of Rust (MIT OR Apache-2.0), the GNU C library (LGPL-2.1-or-later) and"
+    print("\nThe programs also have the standard library of Rust (MIT OR Apache-2.0), the GNU C library (LGPL-2.1-or-later) and"
           "\nlibgcc (GPL-3.0-or-later with the GCC Runtime Library Exception). contrib/release.sh in the source of tidings"
           "\nlinks them again with another version of these.")
     add(Path("/usr/share/doc/libc6/copyright"), "GNU C library")

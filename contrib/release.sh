@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Writes what is published for x86-64 Linux to dist/: the static program; a tar archive, a Debian package and an OCI
-# image, which also contain the simulator; the verified crates, the licences of everything in the programs, and
-# checksums. docs/guides/install.md describes the files.
+# Writes what is published for Linux on this processor, x86-64 or arm64, to dist/: the static program; a tar archive, a
+# Debian package and an OCI image, which also contain the simulator; the verified crates, the licences of everything in
+# the programs, and checksums. docs/guides/install.md describes the files.
 #
 #   contrib/release.sh
 #
@@ -15,7 +15,13 @@ for tool in cargo dpkg-deb gcc git jq python3 umoci xz; do
     command -v "$tool" >/dev/null || { echo "$tool is missing: install it, and run this script again" >&2; exit 1; }
 done
 
-readonly TARGET=x86_64-unknown-linux-gnu
+processor="$(uname -m)"
+case "$processor" in
+x86_64) architecture=amd64 xz_filter=--x86 ;;
+aarch64) architecture=arm64 xz_filter= ;; # xz before 5.4 cannot unpack its filter for arm64.
+*) echo "a release is for x86_64 or aarch64, not $processor: use cargo install" >&2; exit 1 ;;
+esac
+readonly TARGET="$processor-unknown-linux-gnu"
 # The user of the image. Kubernetes accepts only a number for runAsNonRoot.
 readonly IMAGE_USER=65532
 version="$(cargo pkgid -p tidings-agent)"
@@ -56,15 +62,17 @@ for package in tidings-agent tidings-sim; do
         cargo build --locked --profile dist --target "$TARGET" --package "$package" --bins
 done
 simulator="$built/$TARGET/dist/tidings-sim"
-program="dist/tidings-$version-x86_64-linux"
+program="dist/tidings-$version-$processor-linux"
 install -m 755 "$built/$TARGET/dist/tidings" "$program"
-contrib/licences.py "$TARGET" >dist/LICENCES.txt
+licences="dist/LICENCES-$processor.txt"
+contrib/licences.py "$TARGET" >"$licences"
 
 step "tar archive"
 install -D -m 755 "$program" "$stage/tar/tidings-$version/tidings"
 install -m 755 "$simulator" "$stage/tar/tidings-$version/tidings-sim"
-install -m 644 README.md CHANGELOG.md LICENSE-* dist/LICENCES.txt "$stage/tar/tidings-$version"
-pack "$stage/tar" "tidings-$version" | xz --x86 --lzma2=preset=9 >"$program.tar.xz"
+install -m 644 README.md CHANGELOG.md LICENSE-* "$stage/tar/tidings-$version"
+install -m 644 "$licences" "$stage/tar/tidings-$version/LICENCES.txt"
+pack "$stage/tar" "tidings-$version" | xz $xz_filter --lzma2=preset=9 >"$program.tar.xz"
 
 step "Debian package"
 deb="$stage/deb"
@@ -72,7 +80,7 @@ share="$deb/usr/share"
 install -D -m 755 "$program" "$deb/usr/bin/tidings"
 install -m 755 "$simulator" "$deb/usr/bin/tidings-sim"
 install -D -m 644 -t "$deb/usr/lib/systemd/system" contrib/systemd/*.service
-install -D -m 644 dist/LICENCES.txt "$share/doc/tidings/copyright"
+install -D -m 644 "$licences" "$share/doc/tidings/copyright"
 install -d "$share/man/man1" "$share/bash-completion/completions" "$share/zsh/vendor-completions" \
     "$share/fish/vendor_completions.d"
 "$program" completions bash >"$share/bash-completion/completions/tidings"
@@ -87,7 +95,7 @@ install -D -m 755 -t "$deb/DEBIAN" contrib/debian/*
 cat >"$deb/DEBIAN/control" <<CONTROL
 Package: tidings
 Version: $version
-Architecture: amd64
+Architecture: $architecture
 Maintainer: the tidings authors
 Installed-Size: $(du -sk "$deb/usr" | cut -f 1)
 Depends: passwd, procps
@@ -101,7 +109,7 @@ Description: service registry with no central server
  The simulator tidings-sim runs a whole cluster in simulated time, to try
  settings and faults.
 CONTROL
-dpkg-deb --root-owner-group -Zxz --build "$deb" "dist/tidings_${version}_amd64.deb" >/dev/null
+dpkg-deb --root-owner-group -Zxz --build "$deb" "dist/tidings_${version}_$architecture.deb" >/dev/null
 
 step "image"
 image="$stage/image"
@@ -116,10 +124,10 @@ umoci init --layout "$image"
 umoci new --image "$image:tidings:$version"
 insert 0 "$program" /usr/bin/tidings
 insert 0 "$simulator" /usr/bin/tidings-sim
-insert 0 dist/LICENCES.txt /usr/share/doc/tidings/copyright
+insert 0 "$licences" /usr/share/doc/tidings/copyright
 insert "$IMAGE_USER" "$stage/data" /var/lib/tidings
-umoci config --image "$image:tidings:$version" --created "$date" --history.created "$date" --architecture amd64 \
-    --os linux --config.user "$IMAGE_USER:$IMAGE_USER" --config.entrypoint /usr/bin/tidings \
+umoci config --image "$image:tidings:$version" --created "$date" --history.created "$date" --os linux \
+    --architecture "$architecture" --config.user "$IMAGE_USER:$IMAGE_USER" --config.entrypoint /usr/bin/tidings \
     --config.env TIDINGS_DEFAULT_OUTPUT=quiet
 umoci gc --layout "$image"
 # `docker load` reads this file; other programs read index.json.
@@ -127,7 +135,7 @@ manifest="$(jq --raw-output '.manifests[0].digest | ltrimstr("sha256:")' "$image
 jq --arg tag "tidings:$version" 'def file: "blobs/" + (.digest | sub(":"; "/"));
     [{Config: (.config | file), RepoTags: [$tag], Layers: (.layers | map(file))}]' \
     "$image/blobs/sha256/$manifest" >"$image/manifest.json"
-pack "$image" . >"dist/tidings-$version-image.tar"
+pack "$image" . >"dist/tidings-$version-$processor-image.tar"
 
 (cd dist && sha256sum -- * >SHA256SUMS)
 step "done"

@@ -18,6 +18,9 @@ not_run=(
     "README: As a node 2 = tests/repository/docs/mod.rs runs it, except open, which needs a browser"
     "README: In the simulator 1 = sim/tests/simulator/tune.rs asks the same with fewer members, and .ci/full as it stands"
     "install: Installing tidings 1 = tests/system/install/install.sh runs contrib/release.sh"
+    "install: Packages for other languages 1 = .ci/full packages runs it"
+    "install: Packages for other languages 2 = .ci/full packages runs it"
+    "install: Packages for other languages 3 = .ci/full packages runs it"
     "install: From source 1 = tests/system/install/install_from_source.sh runs it"
     "install: From source 2 = tests/system/install/install_from_source.sh runs it"
     "three-machines: Run a program 2 = .ci/full machines runs it"
@@ -407,7 +410,7 @@ if finds_web; then echo "FAILED: web is still there" >&2; exit 1; fi
 docker rm --force agent >/dev/null
 docker volume rm tidings >/dev/null
 mkdir dist
-docker save --quiet --output dist/tidings-0.1.6-image.tar tidings:0.1.6
+docker save --quiet --output dist/tidings-0.1.6-x86_64-image.tar tidings:0.1.6
 eval "$(block install 'Container image')" >/dev/null &
 for _ in $(seq 100); do "$tidings" members >/dev/null 2>&1 && break; sleep 0.2; done
 "$tidings" members
