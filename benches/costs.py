@@ -7,7 +7,7 @@ MEMBER is the library's member of benches/peers, which is measured while idle. E
 wake-ups and system calls, and once under callgrind for the rest.
 
 Needs Linux, ip (iproute2), strace, valgrind, the symbols of libc (libc6-dbg), and the right to make a network namespace,
-in which everything runs. docs/design/results.md has the results.
+in which everything runs.
 """
 
 import argparse

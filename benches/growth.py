@@ -9,7 +9,6 @@ Each program runs one agent for the clients. These agents are in one cluster, an
 their CPU time, less that of an idle while, as medians of several runs. The first program also runs the owners.
 
 Needs Linux, ip (iproute2), and the right to make a network namespace, in which everything runs.
-docs/design/results.md has the results.
 """
 
 import argparse

@@ -8,7 +8,7 @@ These are docs/reference/performance.md and docs/design/results.md.
 
 The variables TIDINGS, TIDINGS_SIM, CONSUL and ETCD name the programs; without
 one, the program is taken from PATH. Most commands need root. The exit code is 2 if a command fails or prints no
-figures, and its table then stays as it is. MEMBER is by default the library's member that benches/peers builds.
+figures, and its table then stays as it is.
 """
 
 import argparse
@@ -29,7 +29,6 @@ KEPT = ROOT / "target/tables"
 PROGRAMS = {
     "TIDINGS": "tidings",
     "TIDINGS_SIM": "tidings-sim",
-    "MEMBER": str(ROOT / "benches/peers/target/release/tidings"),
     "CONSUL": "consul",
     "ETCD": "etcd",
 }
@@ -116,12 +115,6 @@ def catalogue(*outputs: str) -> Rows:
 
 def of_100000_instances(output: str) -> Rows:
     return [["", "100,000 instances"], *printed(output)[1:]]
-
-
-def growth(*outputs: str) -> Rows:
-    rows = [row for output in outputs for row in printed(output)[1:]]
-    pairs = ([*usual, tenfold[1]] for usual, tenfold in zip(rows[::2], rows[1::2]))
-    return [["client, usual size", "one change", "at ten times the size"], *pairs]
 
 
 def beside_consul(output: str) -> Rows:
@@ -221,12 +214,10 @@ TABLES = [
     Table("identity", printed, [f"{BENCH} identity"]),
     Table("catalogue", catalogue, [f"benches/catalogue.py size {count} $TIDINGS" for count in (10_000, 100_000)]),
     Table("burst", printed, ["benches/burst.py $TIDINGS $ETCD"]),
-    Table("costs", printed, ["benches/costs.py $TIDINGS $MEMBER"]),
     Table("all_apis", of_100000_instances, ["benches/all_apis.py $TIDINGS"]),
     Table("queries", beside_consul, ["benches/catalogue.py queries $TIDINGS --consul $CONSUL"]),
     Table("rolling", beside_consul, ["benches/catalogue.py rolling $TIDINGS --consul $CONSUL"]),
     Table("saved", of_100000_instances, ["benches/catalogue.py saved 100000 $TIDINGS"]),
-    Table("growth", growth, [f"benches/growth.py {what} $TIDINGS" for what in ("services", "watchers", "instances")]),
     Table("delay", printed, ["benches/waiting.py delay $TIDINGS $CONSUL"]),
     Table("waiting", waiting, ["benches/waiting.py load $TIDINGS"]),
     Table("restarts", restarts, [f"{BENCH} survive"]),
@@ -236,7 +227,6 @@ TABLES = [
     Table("watchers", watchers, [f"benches/watchers.py {name} $TIDINGS" for name in ("etcd", "zookeeper")]),
     Table("proxies", printed, ["tests/system/servers/deployment.py $TIDINGS"]),
     Table("prometheus", prometheus, [".ci/full prometheus -k follows -rP"]),
-    Table("page", printed, ["benches/page/run.py $TIDINGS"]),
     Table("trust", trust, [
         f"benches/pauses.py measure $TIDINGS target/{name}.json --seed 2 --lasts 300 --crashes 24 --pauses-of {name}"
         f" && benches/pauses.py compare $TIDINGS_SIM target/{name}.json"
