@@ -129,6 +129,20 @@ async fn a_seed_that_ends_after_a_small_datagram_is_not_taken_for_a_small_mtu() 
 }
 
 #[tokio::test]
+async fn a_seed_that_pauses_during_the_large_datagrams_is_not_taken_for_a_small_mtu() {
+    // A probe sends its Hello three times.
+    let mut large_count = 0;
+    let passes = |datagram: &[u8]| {
+        let is_gossip = datagram[0] < QUIC_FIRST_BYTE;
+        let is_large = is_gossip && datagram.len() >= 1_200;
+        large_count += u32::from(is_large);
+        is_gossip && (!is_large || large_count > 3)
+    };
+    let found = diagnosis_behind_relay(passes).await;
+    assert!(found.contains("answers over UDP, but has not sent its records"), "{found}");
+}
+
+#[tokio::test]
 async fn a_path_that_passes_large_gossip_but_no_streams_is_not_taken_for_a_small_mtu() {
     let found = diagnosis_behind_relay(|datagram| datagram[0] < QUIC_FIRST_BYTE).await;
     assert!(found.contains("answers over UDP, but has not sent its records"), "{found}");

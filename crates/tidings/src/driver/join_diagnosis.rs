@@ -38,6 +38,9 @@ const EXAMINED_MAX: usize = 8;
 /// How long to wait for the answer to each Hello.
 const ANSWERS_WITHIN: Duration = Duration::from_millis(400);
 
+/// How often a large Hello must go unanswered between two answered small ones until the MTU is blamed.
+const LARGE_HELLO_ROUNDS: usize = 2;
+
 /// How long to wait for a TCP connection.
 const CONNECTS_WITHIN: Duration = Duration::from_secs(1);
 
@@ -229,15 +232,25 @@ async fn examine(
             return may_be_balancer(seed, member.addr.ip()).then_some(Obstacle::LeadsBack);
         }
         Ok(_) if shared.since_join_progress().is_some() => Obstacle::TransferStopped,
-        Ok(_) if probe.ask(HelloSize::Largest, ANSWERS_WITHIN).await.is_ok() => Obstacle::NoRecords,
-        // The seed may have ended or paused since its first answer.
-        Ok(_) if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_ok() => Obstacle::SmallMtu,
-        Ok(_) => Obstacle::FellSilent,
+        Ok(_) => examine_sizes(&mut probe).await,
         Err(_) if accepts_tcp(seed).await => Obstacle::UdpBlocked,
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => Obstacle::PortClosed,
         Err(error) if error.kind() == ErrorKind::TimedOut => Obstacle::Silent,
         Err(error) => Obstacle::Unreachable(error),
     })
+}
+
+/// For a seed that has answered a small Hello. It may end or pause at any moment, which looks like a small MTU.
+async fn examine_sizes(probe: &mut HelloProbe<'_>) -> Obstacle {
+    for _ in 0..LARGE_HELLO_ROUNDS {
+        if probe.ask(HelloSize::Largest, ANSWERS_WITHIN).await.is_ok() {
+            return Obstacle::NoRecords;
+        }
+        if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_err() {
+            return Obstacle::FellSilent;
+        }
+    }
+    Obstacle::SmallMtu
 }
 
 /// If one side needs an identity that the other lacks, datagrams look as if a key were wrong. A handshake shows more.
