@@ -74,7 +74,7 @@ impl Outages {
         self.longest = self.longest.max(longest.unwrap_or_default());
         let groups = LazyCell::new(|| AcquaintedGroups::of(world));
         for (pair @ (observer, host), since) in &self.missing_since {
-            if !groups.are_together(*observer, *host) {
+            if !groups.are_together(*observer, *host) || cannot_prove_itself(world, *observer, *host) {
                 self.unacquainted_at.insert(*pair, now);
             }
             let out_for = now.since(*self.unacquainted_at.get(pair).map_or(since, |at| at.max(since)));
@@ -88,6 +88,12 @@ impl Outages {
         }
         Ok(())
     }
+}
+
+/// With identities, an unknown member may have to answer a Hello before it is added, because records can be replayed.
+/// It cannot do that over a cut link.
+fn cannot_prove_itself(world: &World, observer: HostIndex, host: HostIndex) -> bool {
+    world.has_identities() && !world.ground_truth().answers(host, observer) && reason(world, observer, host).is_none()
 }
 
 /// Says why `host` is missing from the view of `observer`; `None` if the observer does not know the host.

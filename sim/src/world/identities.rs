@@ -73,6 +73,10 @@ impl HostIdentities {
 }
 
 impl World {
+    pub(crate) const fn has_identities(&self) -> bool {
+        self.identities.config.is_some()
+    }
+
     /// From now on, members start with identities.
     pub(crate) const fn set_identities(&mut self, config: IdentitiesConfig) {
         self.identities.config = Some(config);
