@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import model
 import views
-from clients import KINDS, V2, NodeExists
+from clients import KINDS, V2, NodeExists, ZooKeeper
 from clocks import MINUTE_S
 from harness.endpoint import Failed
 from timeline import SPREAD_S
@@ -16,6 +16,8 @@ from timeline import SPREAD_S
 ACTIONS = ["register"] * 4 + ["deregister"] * 3 + ["weight", "maint_on", "maint_on", "maint_off"]
 # An operator's change outlasts its lease by ten minutes. The rest is a margin for the skips of the clocks.
 CHANGES_STAY_S = 8 * MINUTE_S
+# An agent ends the operator's changes this long after a ZooKeeper session has deleted its node.
+RECREATION_S = 5
 
 
 class Step(NamedTuple):
@@ -36,7 +38,7 @@ class Actor:
         # The other clients wait for the end of a long pause, so their leases run out.
         self.avoids_silent_agents = (plan.is_long or plan.skips_time) and number % 2 == 0 and not plan.clients_stay
         self.steps, self.finished = self._draw_steps(), threading.Event()
-        self.writes, self.crashes = [], []
+        self.writes, self.crashes, self.node_deletions = [], [], []
         self.is_wanted = self.must_register = self.has_open_request = self.has_lapsed = False
         self.renewed_at, self.renewed_by = 0, None
 
@@ -65,6 +67,8 @@ class Actor:
             crash.is_certain &= not any(one.agent is crash.agent and one.kind != "cut" for one in outages)
             # A skip is a pause of all agents, after which one may close the connection itself.
             crash.is_certain &= not self.timeline.skips_during(crash.start, crash.end + SPREAD_S)
+        for deletion in filter(self._may_keep_changes, self.node_deletions):
+            deletion.effect = model.removal_that_may_keep_changes
         writes = self.writes + self._forgetting()
         # An absence of minutes outlasts only the removals of leased instances.
         may_forget = self.client.has_lease or (self.plan.absence == "days" and not isinstance(self.client, V2))
@@ -79,6 +83,13 @@ class Actor:
         if self.client.has_lease and may_run_out:
             states.add(model.ABSENT)
         return {state.visible() for state in states}
+
+    def _may_keep_changes(self, deletion):
+        """Whether the node was created again at the same agent, or that agent was killed, before the changes ended."""
+        until = deletion.end + RECREATION_S
+        later = [one for one in self.writes if one.agent is deletion.agent and deletion.end <= one.start <= until]
+        outages = [one for one in self.timeline.outages_during(deletion.start, until) if one.agent is deletion.agent]
+        return any(one.mark and one.mark[0] == "version" for one in later) or any(one.kind == "kill" for one in outages)
 
     def _may_be_reordered(self):
         # An instance of /v2 or of Consul's agent has only one writer.
@@ -166,6 +177,8 @@ class Actor:
     def _deregister(self, agent):
         with contextlib.suppress(Failed), self._write("deregister", agent, model.removal) as write:
             self.client.deregister(self._endpoint(agent))
+        if isinstance(self.client, ZooKeeper) and self.client.session.id:
+            self.node_deletions.append(write)
         return write.is_certain
 
     def _operate(self, action, agent):

@@ -40,6 +40,10 @@ def removal(_state):
     return {ABSENT}
 
 
+def removal_that_may_keep_changes(state):
+    return {ABSENT, state._replace(version=None)}
+
+
 def end_of_lease(version):
     """The operator's changes stay for ten minutes. After a longer time, `forgetting` follows."""
     return lambda state: {state._replace(version=None) if state.version == version else state}
@@ -106,7 +110,7 @@ def forgettable_removals(writes, timeline):
     return [
         write
         for n, write in enumerate(writes)
-        if write.effect is removal
+        if write.effect in (removal, removal_that_may_keep_changes)
         and write.start < timeline.skips_until
         and any(
             not timeline.had_time_to_spread((unseen.agent, write.agent), write.end, timeline.skips_until)
