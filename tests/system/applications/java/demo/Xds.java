@@ -57,7 +57,8 @@ public class Xds {
             ManagedChannel channel = channels.computeIfAbsent("xds:///" + service,
                     target -> Grpc.newChannelBuilder(target, InsecureChannelCredentials.create()).build());
             CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(2, TimeUnit.SECONDS);
-            ClientCalls.blockingUnaryCall(channel, PORT, options, StringValue.of(""));
+            // A rare call of grpc-java does not end at its deadline. It counts as failed.
+            ClientCalls.futureUnaryCall(channel.newCall(PORT, options), StringValue.of("")).get(5, TimeUnit.SECONDS);
         });
     }
 
