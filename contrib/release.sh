@@ -5,8 +5,8 @@
 #
 #   contrib/release.sh
 #
-# Needs Debian or Ubuntu with Rust, gcc, git, jq, python3, umoci and xz, and a checkout without changes. Takes 15 to 25
-# minutes on two cores.
+# Needs Debian or Ubuntu with Rust 1.90, gcc, git, jq, python3, umoci and xz, and a checkout without changes. Takes 15
+# to 25 minutes on two cores.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -56,9 +56,11 @@ gcc -c -O2 -x c -o "$built/names.o" - <<'C'
 #include <nss.h>
 __attribute__((constructor)) static void names(void) { __nss_configure_lookup("hosts", "files dns"); }
 C
+# GNU ld, which arm64 uses, has read glibc before it comes to this object.
+names="-C link-arg=$built/names.o -C link-arg=-Wl,-u,__nss_configure_lookup"
 # One at a time, as `cargo install` builds them.
 for package in tidings-agent tidings-sim; do
-    RUSTFLAGS="-C target-feature=+crt-static -C link-arg=$built/names.o" \
+    RUSTFLAGS="-C target-feature=+crt-static $names" \
         cargo build --locked --profile dist --target "$TARGET" --package "$package" --bins
 done
 simulator="$built/$TARGET/dist/tidings-sim"

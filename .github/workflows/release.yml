@@ -39,7 +39,9 @@ jobs:
       - run: contrib/release.sh
       - run: contrib/packages.sh dist
       - name: Start the program
-        run: dist/tidings-*-linux demo
+        run: |
+          install dist/tidings-*-linux /usr/local/bin/tidings
+          tidings demo
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.machine }}
