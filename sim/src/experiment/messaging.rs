@@ -72,14 +72,25 @@ pub(super) fn random_trial(world: &mut World, nodes: usize) -> Result<Vec<Measur
     }
     settle(world)?;
     check_calm(world, retention)?;
-    let figures = world.messaging_figures().expect("the programs run");
-    if retention == MessageRetention::USUAL && figures.notices_of_expiry > 0 {
-        return Err("messages were given up although the bounds were not reached".to_owned());
+    if retention == MessageRetention::USUAL {
+        check_expiries(world, retention.kept_for)?;
     }
+    let figures = world.messaging_figures().expect("the programs run");
     Ok(vec![
         Measurement { name: "deliveries", value: figures.arrivals.len() as f64 },
         Measurement { name: "messages_lost", value: figures.messages_lost as f64 },
     ])
+}
+
+/// The faults reach none of the usual bounds. Only the messages of a sender that has ended can expire, if all members
+/// that had them have ended too, and the trial outlasts their retention.
+fn check_expiries(world: &World, kept_for: Duration) -> Result<(), String> {
+    for &(at, host, sender) in &world.messaging_figures().expect("the programs run").expiries {
+        if at < Time::ZERO + kept_for || world.running().any(|(_, node)| node.peer().nonce == sender) {
+            return Err(format!("at {at:?}, host {host} gave messages up although the bounds were not reached"));
+        }
+    }
+    Ok(())
 }
 
 /// Checks that all is repaired soon after the faults, and that the notices end.

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use tidings_core::effect::Event;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::messaging::limits::MessageRetention;
-use tidings_core::messaging::{Message, Missed, MissedReason};
+use tidings_core::messaging::{Message, Missed};
 use tidings_core::node::Node;
 use tidings_core::time::Time;
 use tidings_core::wire::WIRE_WITH_MESSAGING;
@@ -95,12 +95,7 @@ impl DeliveryModel {
         Ok(())
     }
 
-    pub(super) fn note_notice(
-        &mut self,
-        nonce: u64,
-        missed: &Missed,
-        figures: &mut MessagingFigures,
-    ) -> Result<(), String> {
+    pub(super) fn note_notice(&mut self, nonce: u64, missed: &Missed) -> Result<(), String> {
         // An isolation excuses no missing message: the notice about its sender must come too.
         let Some(sender) = &missed.sender else { return Ok(()) };
         let announces = self.subscribers.get(&sender.start).is_some_and(|one| one.announces);
@@ -109,7 +104,6 @@ impl DeliveryModel {
         }
         let subscriber = self.subscribers.get_mut(&nonce).expect("its events came first");
         subscriber.positions.entry((sender.id, sender.start)).or_default().is_warned = true;
-        figures.notices_of_expiry += u64::from(missed.reason == MissedReason::Expired);
         Ok(())
     }
 

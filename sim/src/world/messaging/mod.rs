@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tidings_core::effect::Event;
 use tidings_core::membership::NodeId;
 use tidings_core::messaging::limits::{MessageRetention, QUERY_TIMEOUT};
-use tidings_core::messaging::{HandlerReply, MessagingEvent, MessagingInput, OutgoingQuery};
+use tidings_core::messaging::{HandlerReply, MessagingEvent, MessagingInput, MissedReason, OutgoingQuery};
 use tidings_core::node::Node;
 use tidings_core::time::Time;
 use tidings_core::wire::WIRE_WITH_MESSAGING;
@@ -64,7 +64,8 @@ pub(crate) struct MessagingFigures {
     pub(crate) arrivals: Vec<Duration>,
     /// The deliveries that a notice has replaced.
     pub(crate) messages_lost: u64,
-    pub(crate) notices_of_expiry: u64,
+    /// For each notice that messages have expired: its time, the host that got it, and the nonce of their sender.
+    pub(crate) expiries: Vec<(Time, HostIndex, u64)>,
     /// For each query, the time until its last result.
     pub(crate) queries: Vec<Duration>,
     pub(crate) answers_timed_out: u64,
@@ -225,7 +226,10 @@ impl World {
             MessagingEvent::Message(message) => deliveries.note_message(now, &me, &message, figures),
             MessagingEvent::Missed(missed, _) => {
                 notices.note_notice(now, me.nonce, &missed);
-                deliveries.note_notice(me.nonce, &missed, figures)
+                if let Some(sender) = missed.sender.as_ref().filter(|_| missed.reason == MissedReason::Expired) {
+                    figures.expiries.push((now, host, sender.start));
+                }
+                deliveries.note_notice(me.nonce, &missed)
             }
             MessagingEvent::LastingNotices(lasting) => {
                 notices.note_lasting(me.nonce, !lasting.is_empty());
