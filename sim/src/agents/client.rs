@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand::RngExt as _;
 use rand::rngs::Xoshiro256PlusPlus;
 use tidings_core::ledger::metadata::{ETCD_LEASE, EUREKA};
-use tidings_core::ledger::{IdSpace, Retention, SessionKey, SharedId, StatusOverride};
+use tidings_core::ledger::{BRIEF_KEPT, IdSpace, Retention, SessionKey, SharedId, StatusOverride};
 use tidings_core::own::{FieldChange, Maintenance};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
@@ -208,7 +208,8 @@ impl SimulatedClient {
     /// Takes the answer of `agent`, and returns what was asked. `next` is the agent to try after a failure.
     pub(super) fn hear(&mut self, answer: AgentAnswer, agent: HostIndex, next: HostIndex, now: Time) -> ModelEffect {
         let effect = self.open.take().expect("an agent answers each request once");
-        let is_unconfirmed = self.has_small_bounds && now.since(self.confirmed_at) > CHANGES_SAFE_FOR;
+        let changes_safe_for = if self.has_small_bounds { CHANGES_SAFE_FOR } else { BRIEF_KEPT };
+        let is_unconfirmed = now.since(self.confirmed_at) > changes_safe_for;
         self.has_sure_changes &= !(is_unconfirmed && self.kind != ClientKind::Lasting && self.model.has_changes());
         let confirms = matches!(effect, ModelEffect::Renew | ModelEffect::Register(_)) && self.is_informed(agent);
         if confirms && answer == AgentAnswer::Done {

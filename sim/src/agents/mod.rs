@@ -308,6 +308,11 @@ mod tests {
         assert_eq!(run_history(68).violation, None);
     }
 
+    #[test]
+    fn the_changes_of_a_lease_may_end_while_its_client_waits_for_an_absent_agent() {
+        assert_eq!(run_history(1_170).violation, None);
+    }
+
     // The next seeds cross the limit on tombstones just when a partition ends, or an agent joins.
 
     #[test]
