@@ -326,6 +326,11 @@ mod tests {
     }
 
     #[test]
+    fn a_tombstone_that_ends_a_change_is_taken_beyond_the_limit() {
+        assert_eq!(run_history(1_035).violation, None);
+    }
+
+    #[test]
     fn a_joining_agent_keeps_the_end_of_a_change_that_is_on_its_disk() {
         assert_eq!(run_history(2_330).violation, None);
     }

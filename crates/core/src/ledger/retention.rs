@@ -178,8 +178,18 @@ impl Ledger {
             // Agents that do not hear each other may each fill the limit.
             StatementClass::Changes => self.store.units(StatementClass::Changes) < 2 * CHANGES_MAX,
             class if statement.rank.time_us > self.gc.evicted_up_to_us[class.index()] => true,
-            _ => self.is_needed_beyond_limit(statement),
+            _ => self.is_needed_beyond_limit(statement) || self.ends_a_kept_change(statement),
         }
+    }
+
+    /// Without such a tombstone, this member alone would apply the change to the next registration. Its eviction takes
+    /// the change along.
+    fn ends_a_kept_change(&self, statement: &RankedStatement) -> bool {
+        let is_ended_at = |id| {
+            let history = self.history(id);
+            history.statements.iter().any(|change| history.ends_change(statement, change))
+        };
+        statement.claim.is_tombstone() && self.ids_touched_by(statement).iter().any(is_ended_at)
     }
 
     /// The holder of a registered id may still apply a change whose tombstone it has dropped, so it must get the end.
