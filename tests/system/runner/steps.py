@@ -17,9 +17,8 @@ class Step(NamedTuple):
 # Each worker begins with two neighbours of this list, so the two longest tests come early and apart.
 BEHAVIOUR = [
     Step("renewal", "certificates of a minute, and a new authority", 20),
-    Step("partition", "a partial partition, and pauses"),
-    Step("firewalls", "firewalls and forged packets", 12),
     Step("joining", "joining works, or says why not"),
+    Step("firewalls", "firewalls and forged packets", 12),
     Step("beside-agent", "members start in any order, and after a new interface"),
     Step("hosts", "SRV records, port mapping, small MTU, IPv6", needs="dnsmasq"),
     Step("real-networks", "bridges, balancers, NAT and slow links"),
@@ -43,6 +42,8 @@ BEHAVIOUR = [
     Step("machines", "deployments and reboots under systemd", 10, "systemd-nspawn sudo", runs_alone=True),
     Step("page", "the agent's web page in Chromium", 10, "npm chromium", runs_alone=True),
     Step("playground", "the simulator's playground and report in Chromium", 10, "npm chromium", runs_alone=True),
+    # On full cores, a resumed member answers so slowly that its pause counts as a latency spike, and is waited out.
+    Step("partition", "a partial partition, and pauses", runs_alone=True),
     Step("revocation", "a revoked identity leaves 50 views", 10, runs_alone=True),
     Step("storm", "300 members start on one machine", runs_alone=True),
 ]
