@@ -45,7 +45,9 @@ pack() {
 step "crates"
 crates=(tidings-core tidings-writes tidings tidings-client tidings-demo tidings-agent-{base,api,cli} tidings-agent)
 # In a new directory each time: for a known path, cargo takes the crates of an earlier run with the same version.
-cargo package --locked --target-dir "$stage" "${crates[@]/#/--package=}"
+# A packaged crate lacks the profiles of the workspace, so its test build would write debug information.
+CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0 \
+    cargo package --locked --target-dir "$stage" "${crates[@]/#/--package=}"
 for crate in "${crates[@]}"; do cp "$stage/package/$crate-$version.crate" dist/; done
 rm -rf "${stage:?}"/*
 
