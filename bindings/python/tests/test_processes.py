@@ -203,7 +203,7 @@ class Processes(WithMembers):
             parent.kill()
             eventually("the parent is lost", lambda: self.states()["parent"] != "reachable")
             parent.stdin.close()
-            eventually("the child has left", lambda: self.states()["child"] == "left")
+            eventually("the child has left", lambda: self.states().get("child") == "left")
 
         def test_a_thousand_starts_leak_no_thread_and_no_descriptor(self):
             self.assertEqual(self.assert_ends(self.program("-c", LEAKING, "1000")), "")

@@ -151,6 +151,13 @@ impl Stage {
     async fn until_states_are(&self, expected: impl Fn(&str) -> MemberState) {
         let are_so = async || self.cluster.member("a").members().iter().all(|one| one.state == expected(&one.name));
         eventually("the members have the expected states", are_so).await;
+        // The view has the members a moment before the snapshots of their services.
+        let have_followed = async || {
+            let services = self.cluster.member("a").services();
+            let mut instances = services.iter().flat_map(|service| service.all().iter());
+            instances.all(|one| one.member.state == expected(&one.member.name))
+        };
+        eventually("the services follow", have_followed).await;
     }
 
     async fn until_x_and_y_are_lost(&self) {
