@@ -34,36 +34,30 @@ def install_command(number):
     return block("docs/guides/install.md", "Packages for other languages", "sh", number)
 
 
-@pytest.fixture(scope="module")
-def project(tmp_path_factory):
-    """A folder whose `dist` has the downloads. The files of a second processor are copies with another native module."""
-    folder = tmp_path_factory.mktemp("project")
+def build_downloads(folder):
+    """Fills `dist`. The files of a second processor are copies with another native module."""
     run("contrib/packages.sh", folder / "first")
     shutil.copytree(folder / "first", folder / "second")
     with tarfile.open(next(folder.glob("second/*.tgz")), "w:gz") as tarball:
         tarball.addfile(tarfile.TarInfo("package/dist/tidings.linux-other.node"))
     run("contrib/collect.sh", folder / "dist", folder / "first", folder / "second")
     run("sha256sum", "--check", "SHA256SUMS", cwd=folder / "dist")
-    return folder
 
 
-@pytest.fixture(scope="module")
-def python(project):
+def install_wheel(project):
     run(sys.executable, "-m", "venv", project / "venv")
     run("sh", "-ec", install_command(1) + "pip install httpx", cwd=project, PATH=f"{project}/venv/bin:/usr/bin:/bin")
     return project / "venv/bin/python"
 
 
-@pytest.fixture(scope="module")
-def node_server(project):
+def install_tarball(project):
     (project / "package.json").write_text("{}")
     run("sh", "-ec", install_command(2), cwd=project)
     assert (project / "node_modules/tidings/dist/tidings.linux-other.node").exists()
     return shutil.copy(ROOT / "bindings/node/examples/payments.mjs", project)
 
 
-@pytest.fixture(scope="module")
-def java_class(project):
+def compile_with_starter(project):
     options = f"-Dmaven.repo.local={project}/repository {os.environ.get('MAVEN_OPTS', '')}"
     (project / "src/main/java").mkdir(parents=True)
     (project / "src/main/java/Shop.java").write_text(USES_THE_STARTER)
@@ -71,11 +65,14 @@ def java_class(project):
     dependency = block("docs/interfaces/java.md", "Spring Boot", "xml")
     (project / "pom.xml").write_text(APPLICATION.format(dependency=dependency))
     run("mvn", "--batch-mode", "--quiet", "compile", cwd=project, MAVEN_OPTS=options)
-    return project / "target/classes/Shop.class"
+    assert (project / "target/classes/Shop.class").exists()
 
 
-# One test, because each test builds its own fixtures.
-def test_the_packages_work_in_a_new_project(python, node_server, java_class, machine):
-    assert java_class.exists()
+def test_the_packages_work_in_a_new_project(tmp_path, request):
+    # A fixture would do all this twice. `machine` comes last, because it leaves the network.
+    build_downloads(tmp_path)
+    python, node_server = install_wheel(tmp_path), install_tarball(tmp_path)
+    compile_with_starter(tmp_path)
+    machine = request.getfixturevalue("machine")
     machine.start("payments", "node", node_server, env={"TIDINGS_BIND": "127.0.0.1:7900"})
     assert "answered by" in machine.run(python, ROOT / "bindings/python/examples/shop.py")

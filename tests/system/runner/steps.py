@@ -85,7 +85,7 @@ COMPATIBILITY = [
     Step("first-release", "the first release beside today's agent", 15),
     Step("resolver-upgrade", "Go's resolver in an upgrade", 15, "go"),
     Step("released-programs", "programs written for each release compile", 60, runs_alone=True),
-    Step("packages", "the wheel, the npm tarball and the jars of a release", 15, "npm javac mvn", runs_alone=True),
+    Step("packages", "the wheel, the npm tarball and the jars of a release", 60, "npm javac mvn", runs_alone=True),
     Step("install-from-source", "the README's install command", 120, runs_alone=True),
     Step("install", "the static program, the package and the image", 120, runs_alone=True),
 ]
