@@ -214,7 +214,9 @@ async fn weight_and_maintenance_of_an_instance_move_along_but_not_those_of_its_a
     a.services.set_maintenance(&key, Some(Maintenance::new("disk"))).await.unwrap();
     b.until_web(|web| web.unhealthy().len() == 1).await;
     b.keep_alive(id).await;
-    assert_eq!(set_by_operator(&b), Some((9, Some(Maintenance::new("disk")))));
+    // An operator's change is a statement, which can arrive after the record that shows it.
+    let moved = Some((9, Some(Maintenance::new("disk"))));
+    eventually("b applies both changes", async || set_by_operator(&b) == moved).await;
 
     b.services.set_member_maintenance(Some(Maintenance::new("move"))).await.unwrap();
     b.services.set_maintenance(&key, None).await.unwrap();
@@ -222,7 +224,7 @@ async fn weight_and_maintenance_of_an_instance_move_along_but_not_those_of_its_a
     a.until_web(|web| web.all().iter().all(|one| one.instance.status == InstanceStatus::Maintenance("move".into())))
         .await;
     a.put("web/1", "h:2", id).await.unwrap();
-    assert_eq!(set_by_operator(&a), Some((9, None)));
+    eventually("a applies only the weight", async || set_by_operator(&a) == Some((9, None))).await;
 }
 
 #[tokio::test]
@@ -430,7 +432,8 @@ async fn a_key_without_a_lease_is_replaced_and_deleted_at_any_agent() {
     assert_refused(b.revoke(0).await, "lease not found");
     b.put("web/1", "h:2", 0).await.unwrap();
     c.until_web_at(&["b"]).await;
-    assert_eq!((c.keys().await, b.services.instances()[0].weight), (vec!["web/1=h:2".to_owned()], 9));
+    assert_eq!(c.keys().await, ["web/1=h:2"]);
+    eventually("b applies the weight", async || b.services.instances()[0].weight == 9).await;
     assert_eq!(c.delete("web/1").await.unwrap().deleted, 1);
     a.until_web_at(&[]).await;
 }

@@ -33,7 +33,7 @@ async fn a_eureka_instance_that_moves_is_listed_once_and_keeps_its_override() {
     b.until_web(|web| web.unhealthy().len() == 1).await;
     assert_eq!(b.eureka("PUT", "apps/WEB/i", &Value::Null).0, 404);
     b.register_in_eureka("UP");
-    assert_eq!(b.in_eureka("apps", "status"), ["OUT_OF_SERVICE"]);
+    eventually("b applies the override", async || b.in_eureka("apps", "status") == ["OUT_OF_SERVICE"]).await;
     assert_eq!(b.eureka("DELETE", "apps/WEB/i/status", &Value::Null).0, 200);
     assert_eq!(b.in_eureka("apps", "status"), ["UP"]);
 }
