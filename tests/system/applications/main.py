@@ -51,7 +51,7 @@ def main() -> None:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="run.sh")
     parser.add_argument("rows", nargs="*")
-    parser.add_argument("--jobs", type=int, default=4)
+    parser.add_argument("--jobs", type=int, default=8)
     parser.add_argument("--only", choices=SIDES)
     for flag in ("--list", "--no-run", "--write"):
         parser.add_argument(flag, action="store_true")
