@@ -182,8 +182,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="an optimised tidings")
     parser.add_argument("simulator", help="tidings-sim")
-    parser.add_argument("--runs", type=int, default=5, help="real runs of each case")
-    parser.add_argument("--seeds", type=int, default=5, help="simulated runs of each case")
+    # With an interval of 2 s, the times of single runs differ by a factor of four.
+    parser.add_argument("--runs", type=int, default=15, help="real runs of each case")
+    parser.add_argument("--seeds", type=int, default=100, help="simulated runs of each case")
     options = parser.parse_args()
     isolate()
     cases = list(itertools.product(PARTITIONS, INTERVALS))
