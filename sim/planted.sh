@@ -4,14 +4,15 @@
 #
 #     sim/planted.sh [PATCH ...]
 #
-# Each bug takes a build and at most SEEDS random trials (default 200). It is noticed at the first seed that fails.
+# Each bug takes a build and at most SEEDS random trials (default 1000). It is noticed at the first seed that fails, if
+# that seed holds without the bug. Most bugs show within ten seeds, and a few in one of some hundred.
 # A patch named agents-* is tried with the command `agents`, one named rules-* with the experiment `rule-faults`, one
 # named messages-* with the experiment `messaging`, one named views-* with `fuzz --only overlapping`, and the others with
 # `fuzz`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-seeds="${SEEDS:-200}"
+seeds="${SEEDS:-1000}"
 batch=10
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
@@ -25,8 +26,9 @@ build() {
 }
 
 # Tries the seeds in batches, so that a bug that fails early takes little time. Prints the first line of the failure.
+# Fails if the simulator without the bug fails that batch too.
 first_failure() {
-    local from last said trial=(fuzz --dir "$work")
+    local from last said words trial=(fuzz --dir "$work")
     if [[ "$1" == agents* ]]; then
         trial=(agents)
     elif [[ "$1" == rules* ]]; then
@@ -38,7 +40,12 @@ first_failure() {
     fi
     for ((from = 1; from <= seeds; from += batch)); do
         last=$((from + batch - 1))
-        if ! said="$("$CARGO_TARGET_DIR/sim/tidings-sim" "${trial[@]}" --from "$from" --seeds "$batch" 2>/dev/null)"; then
+        words=("${trial[@]}" --from "$from" --seeds "$batch")
+        if ! said="$("$CARGO_TARGET_DIR/sim/tidings-sim" "${words[@]}" 2>/dev/null)"; then
+            if ! "$work/without-bugs" "${words[@]}" >/dev/null; then
+                echo "  this fails without any bug too: tidings-sim ${words[*]}" >&2
+                return 1
+            fi
             grep -m 1 -o 'FAILED.*' <<<"$said" || echo "FAILED within seeds $from to $last"
             return
         fi
@@ -48,14 +55,8 @@ first_failure() {
 if [ $# -eq 0 ]; then
     set -- sim/planted/*.patch
 fi
-echo "as it is:"
 build
-clean="$(first_failure fuzz)$(first_failure agents)$(first_failure rules)$(first_failure messages)"
-if [ -n "$clean" ]; then
-    echo "  without any bug a seed fails already: $clean" >&2
-    exit 1
-fi
-echo "  $seeds seeds hold"
+cp "$CARGO_TARGET_DIR/sim/tidings-sim" "$work/without-bugs"
 missed=0
 for patch in "$@"; do
     echo "$(basename "$patch" .patch): $(head -n 1 "$patch")"
