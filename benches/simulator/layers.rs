@@ -18,6 +18,8 @@ use tidings_sim::world::{HostSoftware, World, WorldConfig};
 const STILL: Duration = Duration::from_millis(200);
 const RUNNING: Duration = Duration::from_millis(300);
 const USUALLY_WITHIN: Duration = Duration::from_secs(20);
+/// Heartbeats carry the fingerprints of anti-entropy. Without them, a missed rumor waits for the periodic comparison.
+const REPAIRED_WITHOUT_RING_WITHIN: Duration = Duration::from_secs(900);
 
 #[derive(Clone, Copy, PartialEq)]
 enum Layers {
@@ -56,7 +58,10 @@ fn main() -> ExitCode {
 /// Returns the time until all members knew of the crash, and the number of reports about members without a fault.
 fn crash_once(layers: Layers, members: usize, throttled: usize, seed: u64) -> (Duration, u64) {
     let mut world = World::new(WorldConfig { mode: HostSoftware::Tidings(tuning(layers)), ..WorldConfig::new(seed) });
-    join(&mut world, members).expect("the members join");
+    if let Err(error) = join(&mut world, members) {
+        let is_repaired = layers == Layers::Swim && world.run_until_settled(REPAIRED_WITHOUT_RING_WITHIN).is_some();
+        assert!(is_repaired, "the members have not joined: {error}");
+    }
     world.run_for(Duration::from_secs(2));
     let throttle = |world: &mut World| {
         (0..throttled).for_each(|host| world.freeze(host));
