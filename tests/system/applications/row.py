@@ -44,8 +44,6 @@ class Row:
     poll_s: float = 0
     # Whether calls fail if the consumer's cache expires while its agent restarts.
     needs_its_agent: bool = False
-    # Whether a provider deletes its node and creates it again after each reconnect, as Curator's discovery does.
-    recreates_its_node: bool = False
     # The events that the client does not get over by its own design, each with the reason. See results.EVENTS.
     misses: Mapping[str, str] = field(default_factory=dict)
     # The most calls that an event may lose, without an allowance for chance.

@@ -99,7 +99,6 @@ def dubbo_row(api: str, protocol: str, mode: str = "") -> Row:
     properties = [f"registry.scheme={api}", f"dubbo.protocol.name={protocol}"]
     properties += [f"dubbo.application.register-mode={mode}"] if mode else []
     more: dict[str, Any] = {"original": ZooKeeper if api == "zookeeper" else None, "reads_weights": True, "limit_s": 75}
-    more["recreates_its_node"] = api == "zookeeper" and mode != "interface"
     return java_row(f"{program.name}-{mode or protocol}", api, program, *properties, **more)
 
 

@@ -49,11 +49,8 @@ def chance(row: Row, event: str) -> float:
     """How many calls more than with the original may fail, whatever the registry does.
 
     Only SIGTERM takes a provider away. One call can be on its way then, and a client that polls goes on until its
-    next poll. A consumer that needs its agent gets two seconds for that agent's restart. If both providers
-    create their nodes again at the same moment, any registry has none for that moment.
+    next poll. A consumer that needs its agent gets two seconds for that agent's restart.
     """
-    if event == "restart-a" and row.recreates_its_node:
-        return CALLS_PER_S / 2
     if event == "restart-b" and row.needs_its_agent:
         return 2 * CALLS_PER_S
     return 1 + row.poll_s * CALLS_PER_S if event == "sigterm" else 0
