@@ -122,6 +122,13 @@ impl SimulatedClient {
         self.writes_again_at = writes_again_at;
     }
 
+    /// Registers at the start, and then only keeps its instance registered.
+    pub(super) const fn register_only_once(&mut self) {
+        self.must_register = true;
+        self.writes_until = Time::ZERO;
+        self.writes_again_at = None;
+    }
+
     /// An agent returns that may have a change whose end is forgotten. Only a registration keeps that from holding.
     pub(super) fn meet_forgotten_changes(&mut self) {
         self.has_sure_changes &= !self.model.allows(ModelState::default());

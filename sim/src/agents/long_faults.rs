@@ -81,6 +81,7 @@ impl HistoryPlan {
         away: Duration,
         rng: &mut Xoshiro256PlusPlus,
     ) {
+        self.has_late_join = true;
         self.draw_restart(first, at, Duration::ZERO, rng);
         for host in others {
             self.steps.extend([(Time::ZERO, AgentFault::Kill(*host)), (at + away, AgentFault::Start(*host))]);

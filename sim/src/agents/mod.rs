@@ -22,6 +22,7 @@ mod saved_health;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
@@ -41,6 +42,10 @@ use process::{AgentAnswer, AgentProcess};
 
 /// The number of clients in a history.
 const CLIENTS: usize = 12;
+
+/// In a late join, these clients register only once. So their leases are still those from the data directory when the
+/// other agents arrive.
+const STEADY_CLIENTS: Range<usize> = 9..CLIENTS;
 
 /// Every so many seeds, each agent checks a program, and machines are also rebooted cleanly.
 const REBOOTS_EVERY: u64 = 4;
@@ -119,6 +124,9 @@ fn draw_client(number: usize, plan: &HistoryPlan, rng: &mut Xoshiro256PlusPlus) 
     } else if plan.has_jump() {
         // Until the clock jumps back, it is a wrong one.
         client.informed = Some((0..plan.agents).collect());
+    }
+    if plan.has_late_join && STEADY_CLIENTS.contains(&number) {
+        client.register_only_once();
     }
     client
 }

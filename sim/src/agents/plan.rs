@@ -76,6 +76,8 @@ pub(super) struct HistoryPlan {
     pub(super) busy_again_at: Option<Time>,
     /// Whether an agent may return after the end of an operator's change was dropped.
     pub(super) may_forget_ends: bool,
+    /// Whether one agent restarts, and then runs without the others for long.
+    pub(super) has_late_join: bool,
     /// The condition of each agent, in all its starts.
     pub(super) conditions: Vec<AgentCondition>,
 }
