@@ -151,18 +151,6 @@ def kills(output: str) -> Rows:
     return rows
 
 
-def pauses(output: str) -> Rows:
-    rows = [["pause", "`probe_timeout`", "failed calls", "avoided after its end", "at most for"]]
-    for pause in 100, 200, 300:
-        for timeout, setup in ("default", "NoAllowance"), ("320 ms", "LongTimeout"):
-            runs = experiments(f"pause_{pause}_{setup}", output)
-            failed = statistics.fmean(run["calls_failed"] for run in runs)
-            avoided = [run["avoided_ms"] for run in runs if run["avoided_ms"]]
-            longest = f"{max(avoided)} ms" if avoided else ""
-            rows.append([f"{pause} ms", timeout, f"{failed:.1f}", f"{len(avoided)} of {len(runs)}", longest])
-    return rows
-
-
 def soak(output: str) -> Rows:
     ((heaps,),) = matches(r"^MB of heap.*: (.*)$", output)
     return [["sixth of the hour", *"123456"], ["MB of heap", *heaps.split(", ")]]
@@ -222,7 +210,6 @@ TABLES = [
     Table("waiting", waiting, ["benches/waiting.py load $TIDINGS"]),
     Table("restarts", restarts, [f"{BENCH} survive"]),
     Table("kills", kills, [f"{BENCH} survive -- --kills 10"]),
-    Table("pauses", pauses, [f"{BENCH} survive -- --pauses 10"]),
     Table("soak", soak, ["benches/soak.py $TIDINGS"]),
     Table("watchers", watchers, [f"benches/watchers.py {name} $TIDINGS" for name in ("etcd", "zookeeper")]),
     Table("proxies", printed, ["tests/system/servers/deployment.py $TIDINGS"]),
