@@ -28,7 +28,6 @@ WITH_OPTIMISED_AGENT = {
     "renewal": "identities/renewal.py",
     "revocation": "identities/revocation.py",
 }
-SHELL_SCRIPTS = {"applications": "applications/run.sh", "guides": "guides/guides.sh"}
 INSTALLATIONS = {"install": "install/install.sh", "install-from-source": "install/install_from_source.sh"}
 
 
@@ -47,9 +46,15 @@ def test_script_with_optimised_agent(path, optimised_tidings):
     script(path, optimised_tidings)
 
 
-@each_of(SHELL_SCRIPTS)
-def test_shell_script(path, tidings):
-    run(path, TIDINGS=tidings)
+@step("guides")
+def test_guides(tidings):
+    run("tests/system/guides/guides.sh", TIDINGS=tidings)
+
+
+# The results are compared with those of the original registries, which are optimised too.
+@step("applications")
+def test_applications(optimised_tidings):
+    run("tests/system/applications/run.sh", TIDINGS=optimised_tidings)
 
 
 @each_of(INSTALLATIONS)

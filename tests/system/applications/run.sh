@@ -14,7 +14,7 @@
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../../target}")"
-TIDINGS="$(realpath -m "${TIDINGS:-$target/debug/tidings}")"
+TIDINGS="$(realpath -m "${TIDINGS:-$target/release/tidings}")"
 export TIDINGS APPLICATIONS="$target/applications" PYTHONPATH="$here/.."
 
 work="$(mktemp -d)"
@@ -24,7 +24,7 @@ trap 'exit 2' INT TERM
 . "$here/../harness/need.sh"
 need python3 python3
 if [[ " $* " != *" --list "* && " $* " != *" --no-run "* ]]; then
-    [ -x "$TIDINGS" ] || { echo "no command at $TIDINGS; cargo build, or set TIDINGS" >&2; exit 2; }
+    [ -x "$TIDINGS" ] || { echo "no command at $TIDINGS; cargo build --release, or set TIDINGS" >&2; exit 2; }
     need ip iproute2 nft nftables unshare util-linux
     unshare --net true 2>/dev/null || lack "network namespaces are not allowed here"
 fi
