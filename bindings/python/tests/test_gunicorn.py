@@ -55,7 +55,8 @@ class Gunicorn(WithMembers):
 
     def start(self, *options):
         self.bind()
-        words = f"-m gunicorn --chdir {self.folder} -c {self.folder}/conf.py --env TIDINGS_NAME=master".split()
+        # Without -B, Python would take its cached bytecode for a conf.py of the same size and the same second.
+        words = f"-B -m gunicorn --chdir {self.folder} -c {self.folder}/conf.py --env TIDINGS_NAME=master".split()
         master = self.program(*words, *options, "app:app", HOME=str(self.folder))
         self.addCleanup(master.wait, PATIENCE)
         self.addCleanup(master.terminate)
