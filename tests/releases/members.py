@@ -84,7 +84,7 @@ class Member:
         try:
             self.add_new_key()
         except subprocess.CalledProcessError:
-            # One new key in 256 has the id of the old one, and the error asks for another key.
+            # One new key in 255 has the id of the old one, and the error asks for another key.
             if len(self.get("/v2/keys")["keys"]) > 1:
                 raise
             self.add_new_key()

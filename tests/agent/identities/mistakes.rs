@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::io::Write as _;
 
+use tidings::registry::ClusterKey;
+
 use super::*;
 use crate::support::process::{outcome, without_settings};
 
@@ -70,11 +72,12 @@ fn a_pattern_that_matches_nothing_is_named_with_its_correction() {
     }
 }
 
-/// Lets agents change the keys, and makes two.
+/// Lets agents change the keys, and writes three. They are fixed, because two random keys may have the same id.
 fn site_with_keys(agents: &[&str]) -> Site {
     let site = Site::with(&[agents, &["operator/ann"]].concat());
-    site.ok("keygen --output first.key");
-    site.ok("keygen --output second.key");
+    for (file, byte) in [("first.key", 1), ("second.key", 2), ("third.key", 3)] {
+        site.write(file, ClusterKey::new([byte; 32]).secret_text());
+    }
     site.write("policy.toml", "[[allow]]\nidentities = ['*']\nservices = ['*']\nrights = ['keys', 'change', 'import']");
     site
 }
@@ -92,6 +95,22 @@ fn only_the_author_of_a_key_change_is_named_as_that() {
     site.until(&b.ask("members"), &c.addr);
     site.run(&b.ask("keys list"));
     assert!(!site.ends(&c.ask("history"), 0, "has passed on new cluster keys").contains("keys were changed by"));
+}
+
+#[test]
+fn a_key_with_the_id_of_another_one_is_not_taken_for_it() {
+    let site = Site::with(&[]);
+    site.ok("keygen --output first.key");
+    let first: ClusterKey = site.read("first.key").trim().parse().unwrap();
+    let mut keys = std::iter::repeat_with(|| ClusterKey::generate().unwrap()).take(100_000);
+    site.write("same-id.key", keys.find(|key| key.id() == first.id()).unwrap().secret_text());
+
+    let a = site.agent("a", "--key-file first.key");
+    site.ends(&a.ask("keys add --key-file same-id.key"), 7, "generate a key again");
+    let b = format!("node --name b --cluster {} --bind {ANY_PORT} --key-file same-id.key", cluster());
+    site.ends(&format!("{b} --join {} --join-timeout 2s --join-policy require", a.addr), 6, "cluster key");
+    let error = a.process.until("error", |_| true);
+    assert!(error["reason"].as_str().unwrap().contains("cluster key"), "{error}");
 }
 
 #[test]
@@ -137,7 +156,6 @@ fn a_data_directory_belongs_to_its_cluster() {
     stop(a);
     assert!(files()["keyring.jsonl"] == before["keyring.jsonl"]);
 
-    site.ok("keygen --output third.key");
     let with_new_key = "--key-file third.key --data-dir data --join-timeout 100ms --join-policy warn";
     for cluster in [cluster(), "renamed"] {
         let a = site.agent("a", &format!("{with_new_key} --cluster {cluster}"));
