@@ -11,6 +11,8 @@ use crate::support::polling::{eventually, poll};
 use crate::support::process::{ANY_PORT, Process, node, output, tidings, tidings_at};
 use crate::support::request::request;
 use serde_json::{Value, json};
+use tidings::driver::operator::{OperatorChange, OwnerError};
+use tidings::test_cluster::TestCluster;
 use tidings::{Builder, Registry};
 
 const TOKEN: &str = "a-token-that-may-write";
@@ -266,6 +268,23 @@ async fn a_silent_owner_is_an_error_and_makes_no_change_when_it_is_back() {
     })
     .await;
     assert_eq!(b.shows("b", "b1"), "3 passing");
+}
+
+/// A signal mostly stops a member while it waits. The pause of a test cluster begins in the middle of its work.
+#[tokio::test]
+async fn an_owner_that_stalls_in_its_work_makes_no_change_when_it_is_back() {
+    let patient = |_: &str, builder: Builder| builder.process_pause(Duration::from_secs(10));
+    let mut cluster = TestCluster::start_with(["a", "b"], patient).await.expect("it starts");
+    let (a, b) = (cluster.member("a").clone(), cluster.member("b").clone());
+    let _web = soon(b.register(web(80).with_id("b1"))).await.expect("it is registered");
+    let id = "b1".into();
+    let ask = |change| a.seam().change_at(b.id(), &id, change, false);
+    let set_weight = async || ask(OperatorChange::Weight(2)).await.map_err(|error| error.to_string());
+    poll(set_weight).await;
+    cluster.pause("b").await;
+    assert!(matches!(ask(OperatorChange::Deregister).await, Err(OwnerError::Silent(_))));
+    cluster.resume("b");
+    poll(set_weight).await;
 }
 
 #[tokio::test]

@@ -499,13 +499,14 @@ impl Driver {
         // `EffectRunner` logs them.
         let _ = self.effects.handle_input(Input::Wake);
         loop {
-            self.stalls.note_work(self.shared.clock.now());
+            let now = self.shared.clock.now();
+            self.operators.note_stall(now, self.stalls.note_work(now));
             let due = self.next_due();
             self.shared.pulse.expect_at(due);
             let turn = self.wait(due).await;
-            self.shared.pulse.expect_at(Some(self.shared.clock.now()));
-            self.stalls.note_wake_up(self.shared.clock.now(), due);
-            self.operators.note_wake_up(self.shared.clock.now(), due);
+            let now = self.shared.clock.now();
+            self.shared.pulse.expect_at(Some(now));
+            self.operators.note_stall(now, self.stalls.note_wake_up(now, due));
             self.effects.stats.turns += 1;
             let stop = self.drain().or_else(|| self.handle_event(turn)).or_else(|| self.handle_timers(due));
             if let Some(reason) = stop.or_else(|| self.effects.take_stop()) {

@@ -95,13 +95,14 @@ impl StallLog {
         (self.may_time_closely && !self.classes.is_empty()).then(|| self.ran_at + CLOSE_SLEEP)
     }
 
-    /// Notes that the thread has worked since it woke up. It answered no probe meanwhile.
-    pub(super) fn note_work(&mut self, now: Time) {
-        self.note_wake_up(now, Some(self.ran_at));
+    /// Notes that the thread has worked since it woke up, and returns how long. It answered no probe meanwhile.
+    pub(super) fn note_work(&mut self, now: Time) -> Duration {
+        self.note_wake_up(now, Some(self.ran_at))
     }
 
-    /// Notes that the thread woke up from a sleep that should have ended at `due`, at the latest.
-    pub(super) fn note_wake_up(&mut self, now: Time, due: Option<Time>) {
+    /// Notes that the thread woke up from a sleep that should have ended at `due`, at the latest. Returns how late it
+    /// is.
+    pub(super) fn note_wake_up(&mut self, now: Time, due: Option<Time>) -> Duration {
         let ran_at = std::mem::replace(&mut self.ran_at, now);
         let ended = due.unwrap_or(now).min(now).max(ran_at);
         let (sleep, late) = (ended.since(ran_at), now.since(ended));
@@ -112,6 +113,7 @@ impl StallLog {
             class.count += 1;
             class.longest = class.longest.max(length);
         }
+        late
     }
 
     pub(super) fn summary(&self) -> StallSummary {

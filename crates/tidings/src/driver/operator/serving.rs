@@ -54,9 +54,9 @@ impl OperatorServer {
         Self { driver, open: Arc::default(), answers: VecDeque::new(), refuses_changes_until: Time::ZERO }
     }
 
-    /// Notes that the driver, which wanted to wake up at `due`, runs at `now`.
-    pub(crate) fn note_wake_up(&mut self, now: Time, due: Option<Time>) {
-        if due.is_some_and(|due| now.since(due) > LONG_PAUSE) {
+    /// Notes that the member has read no request for at least this time, although it should have.
+    pub(crate) fn note_stall(&mut self, now: Time, length: Duration) {
+        if length > LONG_PAUSE {
             self.refuses_changes_until = now + REFUSE_AFTER_PAUSE;
         }
     }
@@ -307,7 +307,7 @@ mod tests {
         let right = request(&a, 7, OperatorChange::Deregister);
         let misdirected = OperatorRequest { to: !right.to, ..right.clone() };
         assert_eq!(send(&mut server, &misdirected).await, Err(OwnerRefusalKind::Unavailable));
-        server.note_wake_up(a.seam().clock().now() + PATIENCE, Some(Time::ZERO));
+        server.note_stall(a.seam().clock().now() + PATIENCE, PATIENCE);
         assert_eq!(send(&mut server, &right).await, Err(OwnerRefusalKind::Unavailable));
         assert!(a.lookup("web").is_ok());
     }
