@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 pub enum BindError {
     /// Another process, or another member in this process, uses the port.
     #[error(
-        "{addr} is already in use; stop the process that has it, or give this member another port with --bind. A \
-         second member on one machine also needs --join with the address of the first"
+        "{addr} is already in use; stop the process that has it, or give this member another port with --bind or \
+         TIDINGS_BIND. A second member on one machine also needs the address of the first, in --join or TIDINGS_JOIN"
     )]
     InUse {
         /// The address.
