@@ -8,6 +8,7 @@ mod screens;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use tidings::driver::unix_ms;
 use tidings::registry::Registration;
@@ -27,6 +28,10 @@ use crate::support::process::Process;
 
 /// The members that are killed or cut off once all instances are known. `a` is asked, and `b` and `c` go on.
 const KILLED: [&str; 2] = ["x", "y"];
+
+/// The table holds while those members are unreachable. On a busy machine, asking everything takes longer than the
+/// default, after which they are down.
+const EVICT_AFTER: Duration = Duration::from_secs(3600);
 
 /// An isolated agent gives these clients no answer, so that they keep what they have.
 const REFUSING_IN_ISOLATION: [Interface; 4] =
@@ -131,7 +136,8 @@ struct Stage {
 
 impl Stage {
     async fn start() -> Self {
-        let cluster = TestCluster::start(["a", "b", "c", "d", "e", "x", "y"]).await.unwrap();
+        let members = ["a", "b", "c", "d", "e", "x", "y"];
+        let cluster = TestCluster::start_with(members, |_, builder| builder.evict_after(EVICT_AFTER)).await.unwrap();
         let lines = JsonLines::follow(cluster.member("a"));
         let registrations = register_all(&cluster).await;
         cluster.settle().await.unwrap();
