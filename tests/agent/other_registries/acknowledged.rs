@@ -18,11 +18,6 @@ impl Agent {
             .await
             .unwrap()
     }
-
-    async fn shut_down(self) {
-        soon(self.registry.leave()).await.unwrap();
-        self.http.close().await;
-    }
 }
 
 fn on_external_node(port: u16) -> Value {

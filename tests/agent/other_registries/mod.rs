@@ -140,6 +140,13 @@ impl Agent {
         until(&mut self.registry.watch("web"), is_such).await;
     }
 
+    /// Like the end of a real agent, this waits for a write to the data directory that is in progress.
+    async fn shut_down(self) {
+        soon(self.registry.leave()).await.unwrap();
+        self.services.close_files().await;
+        self.http.close().await;
+    }
+
     async fn until_it_holds_nothing(&self) {
         eventually("the agent has withdrawn its copies", async || self.services.instances().is_empty()).await;
     }

@@ -43,8 +43,7 @@ async fn a_watcher_of_etcd_resumes_after_a_restart_during_which_many_keys_were_r
     }
     eventually("b has all keys", async || b.keys().await.len() == 41).await;
     let start = read_web(&b).await;
-    soon(b.registry.leave()).await.unwrap();
-    drop(b);
+    b.shut_down().await;
     for number in 0..40 {
         a.delete(&format!("web/old-{number}")).await.unwrap();
         a.put(&format!("web/new-{number}"), "h:1", 0).await.unwrap();

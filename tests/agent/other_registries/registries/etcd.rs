@@ -193,8 +193,7 @@ async fn a_saved_copy_does_not_replace_a_later_put_after_a_restart() {
     let a = agent_in(dir.path(), "a", &[&b.registry]).await;
     a.put("web/1", "h:1", a.grant(60).await).await.unwrap();
     b.until_web_at(&["a"]).await;
-    soon(a.registry.leave()).await.unwrap();
-    a.http.close().await;
+    a.shut_down().await;
     b.put("web/1", "h:2", b.grant(60).await).await.unwrap();
     let a = agent_in(dir.path(), "a", &[&b.registry]).await;
     a.until_web_at(&["b"]).await;
@@ -457,8 +456,7 @@ async fn a_key_without_a_lease_outlasts_a_restart_but_not_a_later_put() {
     let a = agent_in(dir.path(), "a", &[&b.registry]).await;
     a.etcd::<()>("KV/Txn", txn([put("web/1", "h:1", 0), put("web/2", "h:1", 0)])).await.unwrap();
     b.until_web_at(&["a", "a"]).await;
-    soon(a.registry.leave()).await.unwrap();
-    a.http.close().await;
+    a.shut_down().await;
     b.put("web/1", "h:2", 0).await.unwrap();
     let a = agent_in(dir.path(), "a", &[&b.registry]).await;
     a.until_web_at(&["a", "b"]).await;

@@ -88,8 +88,7 @@ async fn a_node_ends_with_its_connection_and_returns_with_its_session_after_a_re
     drop(provider);
     a.until_web(|web| web.healthy().is_empty()).await;
     assert_eq!(ZkClient::open(&a).await.data(NODE).await, Err(NO_NODE));
-    soon(a.registry.leave()).await.unwrap();
-    drop(a);
+    a.shut_down().await;
     let a = agent_in(dir.path(), "a", &[]).await;
     assert_eq!(ZkClient::resume(&a, &session).await.unwrap().data(NODE).await.unwrap(), "h:1");
 }
