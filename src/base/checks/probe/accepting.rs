@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::{NotRun, socket};
 use crate::checks::{CheckOutcome, Level};
@@ -20,6 +20,9 @@ use crate::listeners::{self, Listener};
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// A listener has stalled if its queue has not shrunk in this many looks. A pause of the agent counts as one look.
 const STALLED_AFTER_LOOKS: u32 = 20;
+/// On an overloaded machine the looks take longer. They end before the check's timeout, which would turn a stall into a
+/// failure.
+const WATCH_MAX: Duration = Duration::from_secs(4);
 /// A look into `/proc` costs milliseconds on a large machine, so a single listener is remembered for this many runs.
 const REMEMBERED_RUNS: u32 = 10;
 /// The most connections of one run. The kernel picks a listener for each, so several listeners need several.
@@ -49,8 +52,8 @@ pub(super) async fn probe(addr: &str, finds_stalls: bool, known: &mut KnownListe
     // Only a run that passes keeps what is remembered.
     let runs_left = std::mem::take(&mut known.runs_left) - 1;
     let level = match known.found {
-        Some(port) if finds_stalls => port.watch().await,
-        Some(port) => tokio::time::timeout(LOOK_EVERY, port.connect()).await.ok().and_then(passes),
+        Some(port) if finds_stalls => timeout(WATCH_MAX, port.watch()).await.unwrap_or(Some(Level::Warning)),
+        Some(port) => timeout(LOOK_EVERY, port.connect()).await.ok().and_then(passes),
         None => None,
     };
     let outcome = match level {
@@ -103,7 +106,7 @@ impl LocalPort {
         if is_connected || self.queues().values().any(|len| *len > 0) {
             return Some(Level::Passing);
         }
-        tokio::time::timeout(LOOK_EVERY, self.connect()).await.ok().and_then(passes)
+        timeout(LOOK_EVERY, self.connect()).await.ok().and_then(passes)
     }
 
     /// Most servers close a connection without a request at once. That answer spares the looks into `/proc`.
@@ -153,4 +156,29 @@ impl LocalPort {
 
 fn listeners_for(addr: SocketAddr) -> Vec<Listener> {
     listeners::tcp().into_iter().filter(|one| one.covers(addr)).collect()
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+    use crate::checks::Check;
+
+    #[tokio::test]
+    async fn a_stall_is_no_failure_if_the_agent_is_overloaded_too() {
+        let hung = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut check = Check::tcp(hung.local_addr().unwrap().to_string());
+        (check.is_of_own_program, check.finds_stalls) = (true, true);
+        let slow_look = check.timeout / STALLED_AFTER_LOOKS + LOOK_EVERY;
+        let overload = tokio::spawn(async move {
+            for _ in 0..STALLED_AFTER_LOOKS {
+                std::thread::sleep(slow_look);
+                tokio::task::yield_now().await;
+            }
+        });
+        let outcome = super::super::run(&check, &mut KnownListeners::default()).await.ok().unwrap();
+        overload.abort();
+        assert_eq!(outcome.level, Level::Warning, "{}", outcome.output);
+    }
 }
