@@ -224,6 +224,13 @@ impl TestMember {
         let members = observer.registry.members();
         let is_listed =
             members.iter().any(|member| member.peer.id == peer.id && member.state == MemberState::Reachable);
+        // The view has the members a moment before the snapshots of their services.
+        let services = observer.registry.scoped(LookupScope::all()).services();
+        let all = services.iter().flat_map(|service| service.all());
+        let mut owned = all.filter(|one| one.is_present && one.member.peer.id == peer.id);
+        if owned.any(|one| (one.member.state == MemberState::Reachable) != is_listed) {
+            return Some(format!("the state of {name:?} in lookups"));
+        }
         let is_reachable = self.is_running() && !observer.shared().faults.is_cut(peer.addr);
         match (is_reachable, is_listed) {
             (true, false) => Some(format!("that {name:?} is reachable")),
