@@ -270,7 +270,7 @@ async fn a_silent_owner_is_an_error_and_makes_no_change_when_it_is_back() {
     assert_eq!(b.shows("b", "b1"), "3 passing");
 }
 
-/// A signal mostly stops a member while it waits. The pause of a test cluster begins in the middle of its work.
+/// A signal mostly stops a member while it waits. `TestCluster::pause` stops it while it handles a command.
 #[tokio::test]
 async fn an_owner_that_stalls_in_its_work_makes_no_change_when_it_is_back() {
     let patient = |_: &str, builder: Builder| builder.process_pause(Duration::from_secs(10));

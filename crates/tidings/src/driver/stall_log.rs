@@ -1,6 +1,6 @@
 //! Counts the stalls of a member's thread by their lengths.
 //!
-//! A stall shows only when a timer fires late, and it began at an unknown moment of the sleep before that timer. So the
+//! A stall during a sleep shows only when a timer fires late, and it began at an unknown moment of that sleep. So the
 //! lateness alone is too short, on average by half of the sleep.
 
 use std::collections::BTreeMap;

@@ -30,7 +30,7 @@ use crate::support::process::Process;
 const KILLED: [&str; 2] = ["x", "y"];
 
 /// The table holds while those members are unreachable. On a busy machine, asking everything takes longer than the
-/// default, after which they are down.
+/// default `evict_after`, after which they are down.
 const EVICT_AFTER: Duration = Duration::from_secs(3600);
 
 /// An isolated agent gives these clients no answer, so that they keep what they have.

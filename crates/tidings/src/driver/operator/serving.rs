@@ -31,7 +31,7 @@ const ANSWERS_KEPT: usize = 256;
 const DRAIN_WAIT_MAX_MS: u64 = 3_000;
 
 /// After a pause of this length, requests in the socket may be so old that their senders have reported a failure. A
-/// sender gives up after 3 s without a handshake, and a pause shows only from the next timer on.
+/// sender gives up after 3 s without a handshake, and a pause during a wait shows only from the next timer on.
 const LONG_PAUSE: Duration = Duration::from_secs(2);
 
 /// How long after a long pause changes are refused. By then, the socket has been read.
@@ -54,7 +54,7 @@ impl OperatorServer {
         Self { driver, open: Arc::default(), answers: VecDeque::new(), refuses_changes_until: Time::ZERO }
     }
 
-    /// Notes that the member has read no request for at least this time, although it should have.
+    /// Notes that the member has just read no request for `length` or longer.
     pub(crate) fn note_stall(&mut self, now: Time, length: Duration) {
         if length > LONG_PAUSE {
             self.refuses_changes_until = now + REFUSE_AFTER_PAUSE;
