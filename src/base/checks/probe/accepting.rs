@@ -11,18 +11,18 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::{NotRun, socket};
-use crate::checks::{CheckOutcome, Level};
+use crate::checks::{Check, CheckOutcome, Level};
 use crate::listeners::{self, Listener};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// A listener has stalled if its queue has not shrunk in this many looks. A pause of the agent counts as one look.
+/// A listener has stalled if its queue has not shrunk in this many looks. A short pause of the agent is one look.
 const STALLED_AFTER_LOOKS: u32 = 20;
-/// On an overloaded machine the looks take longer. They end before the check's timeout, which would turn a stall into a
-/// failure.
-const WATCH_MAX: Duration = Duration::from_secs(4);
+/// On an overloaded machine the looks take longer. They end this long before the check's timeout, which would turn a
+/// stall into a failure.
+const TIMEOUT_MARGIN: Duration = Duration::from_secs(1);
 /// A look into `/proc` costs milliseconds on a large machine, so a single listener is remembered for this many runs.
 const REMEMBERED_RUNS: u32 = 10;
 /// The most connections of one run. The kernel picks a listener for each, so several listeners need several.
@@ -45,14 +45,15 @@ struct LocalPort {
 }
 
 /// A warning means that the program has stalled.
-pub(super) async fn probe(addr: &str, finds_stalls: bool, known: &mut KnownListeners) -> Result<CheckOutcome, NotRun> {
+pub(super) async fn probe(addr: &str, check: &Check, known: &mut KnownListeners) -> Result<CheckOutcome, NotRun> {
+    let deadline = Instant::now() + check.timeout.saturating_sub(TIMEOUT_MARGIN);
     if known.runs_left == 0 {
         *known = KnownListeners { found: LocalPort::find(addr).await, runs_left: REMEMBERED_RUNS };
     }
     // Only a run that passes keeps what is remembered.
     let runs_left = std::mem::take(&mut known.runs_left) - 1;
     let level = match known.found {
-        Some(port) if finds_stalls => timeout(WATCH_MAX, port.watch()).await.unwrap_or(Some(Level::Warning)),
+        Some(port) if check.finds_stalls => timeout_at(deadline, port.watch()).await.unwrap_or(Some(Level::Warning)),
         Some(port) => timeout(LOOK_EVERY, port.connect()).await.ok().and_then(passes),
         None => None,
     };
@@ -163,15 +164,16 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
-    use crate::checks::Check;
 
     #[tokio::test]
     async fn a_stall_is_no_failure_if_the_agent_is_overloaded_too() {
         let hung = TcpListener::bind("127.0.0.1:0").unwrap();
-        let mut check = Check::tcp(hung.local_addr().unwrap().to_string());
+        // With a name to resolve, the overload begins before the first look.
+        let mut check = Check::tcp(format!("localhost:{}", hung.local_addr().unwrap().port()));
         (check.is_of_own_program, check.finds_stalls) = (true, true);
         let slow_look = check.timeout / STALLED_AFTER_LOOKS + LOOK_EVERY;
         let overload = tokio::spawn(async move {
+            std::thread::sleep(2 * TIMEOUT_MARGIN);
             for _ in 0..STALLED_AFTER_LOOKS {
                 std::thread::sleep(slow_look);
                 tokio::task::yield_now().await;

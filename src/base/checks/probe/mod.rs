@@ -96,9 +96,7 @@ pub(crate) async fn run(check: &Check, listeners: &mut KnownListeners) -> Result
     let once = async {
         match &check.kind {
             CheckKind::Http(http) => http::probe(http).await,
-            CheckKind::Tcp { addr } if check.is_of_own_program => {
-                accepting::probe(addr, check.finds_stalls, listeners).await
-            }
+            CheckKind::Tcp { addr } if check.is_of_own_program => accepting::probe(addr, check, listeners).await,
             CheckKind::Tcp { addr } => socket::tcp(addr).await,
             // Without an answer, a UDP check may pass. Therefore `udp` limits the wait for the answer itself.
             CheckKind::Udp(udp) => socket::udp(udp, check.timeout).await,
