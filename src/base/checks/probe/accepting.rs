@@ -166,6 +166,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    #[expect(clippy::disallowed_methods, reason = "the overload has to block the runtime")]
     async fn a_stall_is_no_failure_if_the_agent_is_overloaded_too() {
         let hung = TcpListener::bind("127.0.0.1:0").unwrap();
         // With a name to resolve, the overload begins before the first look.
