@@ -1,6 +1,7 @@
 //! Balancer: the better of two candidates, by latency and pending calls ("power of two choices").
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use super::alias::AliasTable;
 use super::{Balancer, BalancerContext};
@@ -14,7 +15,8 @@ use crate::select::candidate::{Candidate, LATENCY_DECAY_NANOS};
 /// or cancelled call has waited counts as latency, so a candidate that hangs loses its calls.
 ///
 /// A candidate whose latency is still unknown is taken to be as fast as the other one, and gets a single call
-/// at a time until it answers. Each failure in a row makes a candidate count as slower for some seconds.
+/// at a time until it answers. Each failure in a row makes a candidate count as slower for some seconds. If both
+/// candidates keep failing, their latencies are not compared.
 #[derive(Clone, Default, Debug)]
 pub struct Ewma {
     alias: AliasTable,
@@ -27,6 +29,9 @@ const MARGIN: f64 = 1.25;
 /// Latency, in nanoseconds, that counts for an instance that never answered and has a pending call. It is higher than
 /// any real latency.
 const UNKNOWN: f64 = 1e15;
+
+/// Only a success lowers a latency, so it is out of date after this many failures in a row.
+const OUTDATED_AFTER_FAILURES: u32 = 5;
 
 impl Balancer for Ewma {
     fn for_candidates(&self, candidates: &[Arc<Candidate>]) -> Box<dyn Balancer> {
@@ -70,7 +75,9 @@ impl Ewma {
 /// Whether the second candidate is expected to answer sooner than the first, by at least [`MARGIN`].
 fn is_sooner(ask: &BalancerContext<'_>, second: &Candidate, first: &Candidate) -> bool {
     let latency = |candidate: &Candidate| candidate.call_stats.latency_at(ask.now(), LATENCY_DECAY_NANOS);
-    let (of_second, of_first) = (latency(second), latency(first));
+    let is_outdated = |candidate: &Candidate| candidate.call_stats.failures.load(Relaxed) >= OUTDATED_AFTER_FAILURES;
+    let (of_second, of_first) =
+        if is_outdated(second) && is_outdated(first) { (1.0, 1.0) } else { (latency(second), latency(first)) };
     cost(ask, second, of_second, of_first) * MARGIN < cost(ask, first, of_first, of_second)
 }
 

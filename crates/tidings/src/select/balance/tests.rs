@@ -166,6 +166,29 @@ fn a_quick_failure_does_not_attract_calls() {
     assert!(failing < 1_200, "{failing} of 9,000 calls, and a tenth is its share");
 }
 
+#[test]
+fn instances_that_all_fail_get_even_shares_whatever_their_latency_was() {
+    const FAILED_CALLS: u32 = 600;
+    let fleet = Fleet::of_weights(&[1; 3]);
+    let picker = picker(&fleet, named("ewma"));
+    let mut now = Time::from_nanos(1);
+    let mut call = |outcome: Outcome, millis: [u64; 3]| {
+        let pick = picker.pick_at(&Call::new(), now).unwrap();
+        let position: usize = pick.instance().id.as_str().parse().unwrap();
+        pick.finish_at(outcome, now + Duration::from_millis(millis[position]));
+        now = now + Duration::from_millis(33);
+        position
+    };
+    for _ in 0..60 {
+        call(Outcome::Succeeded, [10, 20, 30]);
+    }
+    let mut shares = [0.0; 3];
+    for _ in 0..FAILED_CALLS {
+        shares[call(Outcome::Failed, [1; 3])] += 1.0 / f64::from(FAILED_CALLS);
+    }
+    assert_shares("ewma", &shares, &[1; 3], 0.2);
+}
+
 /// Makes 500 calls a second to `good` instances, which answer in 1.5 ms. Then adds `bad` instances, which fail every
 /// call within 0.3 ms, and goes on for a minute. Returns the part of the calls that fail in this minute. Calls in the
 /// first part of the minute, which lasts for `after`, are not counted.
