@@ -14,7 +14,7 @@ use tidings_core::time::Time;
 pub(super) const COMPARE_EVERY: Duration = Duration::from_millis(500);
 
 /// An instance answers "much faster" if the wait is at least this many times its latency.
-const MUCH_FASTER: f64 = 10.0;
+pub(super) const MUCH_FASTER: f64 = 10.0;
 
 /// The time that one call has waited for an answer.
 #[derive(Clone, Copy, Debug)]

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::alias::AliasTable;
 use super::{Balancer, BalancerContext};
 use crate::select::candidate::{Candidate, LATENCY_DECAY_NANOS};
+use crate::select::hang::MUCH_FASTER;
 
 /// Draws two candidates by weight, and chooses the one that should answer sooner. The estimate is the candidate's
 /// recent latency times its pending calls (after Finagle's peak EWMA). This is the default balancer.
@@ -16,7 +17,7 @@ use crate::select::candidate::{Candidate, LATENCY_DECAY_NANOS};
 ///
 /// A candidate whose latency is still unknown is taken to be as fast as the other one, and gets a single call
 /// at a time until it answers. Each failure in a row makes a candidate count as slower for some seconds. If both
-/// candidates keep failing, their latencies are not compared.
+/// candidates keep failing, their latencies count only if one is ten times the other, as when it hangs.
 #[derive(Clone, Default, Debug)]
 pub struct Ewma {
     alias: AliasTable,
@@ -30,8 +31,8 @@ const MARGIN: f64 = 1.25;
 /// any real latency.
 const UNKNOWN: f64 = 1e15;
 
-/// Only a success lowers a latency, so it is out of date after this many failures in a row.
-const OUTDATED_AFTER_FAILURES: u32 = 5;
+/// A candidate keeps failing after this many failures in a row, which by default would eject it.
+const KEEPS_FAILING_AFTER: u32 = 5;
 
 impl Balancer for Ewma {
     fn for_candidates(&self, candidates: &[Arc<Candidate>]) -> Box<dyn Balancer> {
@@ -75,10 +76,21 @@ impl Ewma {
 /// Whether the second candidate is expected to answer sooner than the first, by at least [`MARGIN`].
 fn is_sooner(ask: &BalancerContext<'_>, second: &Candidate, first: &Candidate) -> bool {
     let latency = |candidate: &Candidate| candidate.call_stats.latency_at(ask.now(), LATENCY_DECAY_NANOS);
-    let is_outdated = |candidate: &Candidate| candidate.call_stats.failures.load(Relaxed) >= OUTDATED_AFTER_FAILURES;
-    let (of_second, of_first) =
-        if is_outdated(second) && is_outdated(first) { (1.0, 1.0) } else { (latency(second), latency(first)) };
+    let (mut of_second, mut of_first) = (latency(second), latency(first));
+    // Quick failures do not update a latency, so a difference from before them would decide for as long as they last.
+    if keeps_failing(second) && keeps_failing(first) && !shows_hang(of_second, of_first) {
+        (of_second, of_first) = (1.0, 1.0);
+    }
     cost(ask, second, of_second, of_first) * MARGIN < cost(ask, first, of_first, of_second)
+}
+
+fn keeps_failing(candidate: &Candidate) -> bool {
+    candidate.call_stats.failures.load(Relaxed) >= KEEPS_FAILING_AFTER
+}
+
+/// Whether one of two latencies is so much higher that its candidate may hang.
+fn shows_hang(one: f64, other: f64) -> bool {
+    one.max(other) >= one.min(other) * MUCH_FASTER
 }
 
 /// The expected time of a call at this candidate, in nanoseconds. `latency` is 0 if it is unknown. `other` is the

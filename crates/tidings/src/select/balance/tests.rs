@@ -1,10 +1,12 @@
 //! Checks how balancers divide calls, with a stated tolerance. All random numbers come from a seed, so the results
 //! repeat.
 
+use std::collections::VecDeque;
+
 use super::*;
 use crate::select::fixture::{Fleet, instance};
 use crate::select::hash::{instance_hash, key_hash};
-use crate::select::{Ejection, Outcome, Picker};
+use crate::select::{Ejection, Outcome, Pick, Picker};
 
 /// With this many calls, one percent of a share of 1/10 is more than three standard deviations of a fair draw.
 const CALLS: usize = 1_000_000;
@@ -167,7 +169,7 @@ fn a_quick_failure_does_not_attract_calls() {
 }
 
 #[test]
-fn instances_that_all_fail_get_even_shares_whatever_their_latency_was() {
+fn instances_that_all_fail_get_even_shares_although_their_latencies_differed() {
     const FAILED_CALLS: u32 = 600;
     let fleet = Fleet::of_weights(&[1; 3]);
     let picker = picker(&fleet, named("ewma"));
@@ -187,6 +189,32 @@ fn instances_that_all_fail_get_even_shares_whatever_their_latency_was() {
         shares[call(Outcome::Failed, [1; 3])] += 1.0 / f64::from(FAILED_CALLS);
     }
     assert_shares("ewma", &shares, &[1; 3], 0.2);
+}
+
+#[test]
+fn an_instance_that_hangs_gets_few_calls_even_if_the_other_one_fails() {
+    const TIMEOUT: Duration = Duration::from_secs(2);
+    let fleet = Fleet::of_weights(&[1; 2]);
+    let picker = picker(&fleet, named("ewma"));
+    (0..100).for_each(|at| _ = pick(&picker, &Call::new(), 1 + at * 1_000_000));
+    let mut waiting = VecDeque::<(Time, Pick)>::new();
+    let mut hung = 0;
+    // Ten minutes, so that both instances reach the highest slowdown for their failures.
+    for call in 1..=6_000 {
+        let now = Time::from_nanos(call * 100_000_000);
+        while waiting.front().is_some_and(|(timeout_at, _)| *timeout_at <= now) {
+            let (timeout_at, pick) = waiting.pop_front().unwrap();
+            pick.finish_at(Outcome::Failed, timeout_at);
+        }
+        let pick = picker.pick_at(&Call::new(), now).unwrap();
+        if pick.instance().id.as_str() == "0000" {
+            hung += u32::from(call > 3_000);
+            waiting.push_back((now + TIMEOUT, pick));
+        } else {
+            pick.finish_at(Outcome::Failed, now + Duration::from_micros(100));
+        }
+    }
+    assert!(hung < 60, "{hung} of the last 3,000 calls have waited for their timeout");
 }
 
 /// Makes 500 calls a second to `good` instances, which answer in 1.5 ms. Then adds `bad` instances, which fail every
