@@ -24,7 +24,7 @@ spec:
         - operator: Exists
       containers:
         - name: tidings
-          image: tidings:0.1.6
+          image: tidings:0.2.0
           command: [/usr/bin/tidings, node]
           env:
             - name: TIDINGS_DEFAULT_OUTPUT
