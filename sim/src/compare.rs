@@ -7,9 +7,6 @@ use std::path::PathBuf;
 use crate::report::{ExperimentResults, MeasurementSummary};
 use crate::text_file;
 
-#[doc(hidden)]
-pub use crate::compat::paths::compare::*;
-
 /// Smallest ratio of the simulated to the real median at which the two count as alike.
 pub const RATIO_MIN: f64 = 0.7;
 /// Largest ratio of the simulated to the real median at which the two count as alike.

@@ -8,9 +8,6 @@ use crate::timeline::StepVariant;
 use crate::units::{Share, Span};
 use crate::world::{HostIndex, World, WorldCounters};
 
-#[doc(hidden)]
-pub use crate::compat::paths::fault::*;
-
 /// How long a member that drains waits until the other members have confirmed that they know of the drain.
 const DRAIN_WITHIN: Duration = Duration::from_secs(5);
 

@@ -25,9 +25,6 @@ use tidings_core::time::Time;
 
 use crate::units::Span;
 
-#[doc(hidden)]
-pub use crate::compat::paths::foca_node::*;
-
 /// Interval at which a member that knows no others announces itself again. foca itself does not repeat a lost
 /// announcement.
 const ANNOUNCE_RETRY_AFTER: Duration = Duration::from_secs(1);

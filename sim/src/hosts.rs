@@ -16,9 +16,6 @@ use crate::timeline::StepVariant;
 use crate::units::Share;
 use crate::world::{HostIndex, World};
 
-#[doc(hidden)]
-pub use crate::compat::paths::hosts::*;
-
 /// Maximum number of words in a term, so that a chain of `not` cannot exhaust the stack.
 const TERM_WORDS_MAX: usize = 16;
 

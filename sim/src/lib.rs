@@ -77,6 +77,3 @@ pub use self::world::{check, event_view, reachability_log, report_log};
 
 pub use link::LinkConfig;
 pub use world::{HostIndex, HostSoftware, World, WorldConfig};
-
-#[doc(hidden)]
-pub use crate::compat::paths::root::*;

@@ -19,9 +19,6 @@ use crate::sweep::mean;
 use crate::units::{Share, Span};
 use crate::world::{HostIndex, HostSoftware, World, WorldConfig};
 
-#[doc(hidden)]
-pub use crate::compat::paths::oracle::*;
-
 /// The seed of the first simulated world. Each trial has a world with a seed of its own.
 const SEED: u64 = 1_000;
 

@@ -13,9 +13,6 @@ use tidings_core::time::Time;
 use crate::trace::{DisplayTime, Trace};
 use crate::units::Span;
 
-#[doc(hidden)]
-pub use crate::compat::paths::replay::*;
-
 /// Where a replay stops before the end of the recording.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Until {

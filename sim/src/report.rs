@@ -14,9 +14,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::experiment::{Experiment, ExperimentOptions, Measurement, MeasurementLimit};
 
-#[doc(hidden)]
-pub use crate::compat::paths::report::*;
-
 /// The result of an experiment with one seed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ExperimentOutcome {

@@ -5,16 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use indicatif::{ParallelProgressIterator, ProgressBar, ProgressStyle};
 use rayon::prelude::*;
 use serde::Serialize;
-use tidings_core::{compat, grammar, settings};
+use tidings_core::{grammar, settings};
 
 use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::glossary::with_unit;
 use crate::run::{RunOptions, RunOutcome, run};
 use crate::scenario::settings::DERIVING;
 use crate::scenario::{Scenario, ScenarioError, document};
-
-#[doc(hidden)]
-pub use crate::compat::paths::sweep::*;
 
 /// Maximum number of combinations in one sweep. More would run for days.
 pub const POINTS_MAX: usize = 10_000;
@@ -127,7 +124,7 @@ fn path(name: &str) -> Result<String, String> {
     if name.contains('.') || TOP_LEVEL.contains(&name) {
         return Ok(name.to_owned());
     }
-    if DERIVING.contains(&name) || compat::settings::is_old(name) {
+    if DERIVING.contains(&name) || settings::old_names::is_old(name) {
         return Ok(format!("tuning.{name}"));
     }
     let knob = settings::setting(name).map_err(|error| match settings::suggestion(name) {

@@ -8,9 +8,6 @@ use tidings_core::effect::{Datagram, Input, Outbox, StreamReply, StreamRequest};
 use tidings_core::time::Time;
 use xxhash_rust::xxh3::Xxh3;
 
-#[doc(hidden)]
-pub use crate::compat::paths::trace::*;
-
 /// How many bytes are collected before they are hashed.
 const HASHED_AT_ONCE: usize = 4_096;
 

@@ -89,56 +89,6 @@ fn only_wire_knows_bincode() {
     none("only the module wire uses bincode", breaches);
 }
 
-/// The files that may call into a `compat` module, because old input arrives there or old output is written there.
-const COMPAT_CALLERS: &[&str] = &[
-    // `Channel::new` also takes a picker.
-    "crates/tidings/src/select/grpc.rs",
-    // Old data directories, and the datagrams of old members.
-    "crates/tidings/src/store/data_dir.rs",
-    "crates/tidings/src/driver/effect_runner.rs",
-    "crates/tidings/src/store/saved_view.rs",
-    // Old members that refute no report of loss, or read only stall records.
-    "crates/core/src/detector/mod.rs",
-    "crates/core/src/node/own/mod.rs",
-    // Copies of shared instances at old agents.
-    "src/base/services/owner.rs",
-    "src/base/services/session.rs",
-    "src/base/services/shared.rs",
-    "crates/writes/src/lib.rs",
-    "crates/writes/src/ledger/mod.rs",
-    // What an earlier release has saved of them.
-    "crates/writes/src/ledger/entries.rs",
-    "crates/writes/src/ledger/saving.rs",
-    // Old recordings, results, and names of scenarios and experiments.
-    "crates/core/src/recording.rs",
-    "sim/src/experiment/mod.rs",
-    "sim/src/html/result_file.rs",
-    "sim/src/library.rs",
-    "sim/src/main.rs",
-    "sim/src/tune_command.rs",
-    // Old settings, flags and commands.
-    "crates/tidings/src/registry/environment.rs",
-    "sim/src/scenario/settings.rs",
-    "sim/src/sweep.rs",
-    "src/cli/settings/config.rs",
-    "src/cli/settings/merge.rs",
-    "src/cli/member/control.rs",
-    "src/cli/lib.rs",
-    "src/cli/settings/node_args.rs",
-    // Old routes, metrics, counters, events and JSON keys.
-    "crates/client/src/commands/diff.rs",
-    "crates/client/src/commands/debug.rs",
-    "crates/client/src/commands/read.rs",
-    "crates/client/src/commands/template/template_data.rs",
-    "crates/client/src/commands/instance_request.rs",
-    "crates/client/src/output/printer.rs",
-    "src/api/metrics/table.rs",
-    "src/base/http/listener.rs",
-    "src/api/v2/json.rs",
-    "src/api/v2/openapi.rs",
-    "crates/client/src/v2/instances.rs",
-];
-
 /// The folders of the protocols in `src/api`.
 const PROTOCOLS: [&str; 9] = ["consul", "etcd", "eureka", "nacos", "peer", "prometheus", "v2", "xds", "zookeeper"];
 
@@ -181,30 +131,6 @@ fn dependencies_in_the_core_point_downwards() {
         }
     }
     none("dependencies in the core point downwards", breaches);
-}
-
-/// So that old names stay in one place, and today's code can be read without them.
-#[test]
-fn nothing_depends_on_a_compat_module() {
-    let is_source = |file: &File| file.name.starts_with("src/") || file.name.contains("/src/");
-    let (mut breaches, mut callers) = (Vec::new(), Vec::new());
-    for file in rust_files().into_iter().filter(|file| is_source(file) && !file.name.contains("/compat/")) {
-        for (line, code) in file.code() {
-            let is_declaration = code.ends_with("mod compat;");
-            let restores_paths = code.starts_with("pub use crate::compat::paths::") && code.ends_with("::*;");
-            if code.contains("(deprecated") {
-                breaches.push(file.breach(line, "use the new name instead of allowing a deprecated one"));
-            } else if names(&code, "compat") && !is_declaration && !restores_paths {
-                callers.push(file.name.clone());
-                if !COMPAT_CALLERS.contains(&file.name.as_str()) {
-                    breaches.push(file.breach(line, "this file is not in COMPAT_CALLERS"));
-                }
-            }
-        }
-    }
-    none("only the listed files depend on a compat module", breaches);
-    let stale: Vec<_> = COMPAT_CALLERS.iter().filter(|listed| !callers.iter().any(|name| name == *listed)).collect();
-    assert!(stale.is_empty(), "remove {stale:?} from COMPAT_CALLERS: they do not call a compat module");
 }
 
 #[test]

@@ -35,8 +35,6 @@
 //! ```
 
 pub mod collect;
-#[doc(hidden)]
-pub mod compat;
 pub mod counters;
 pub mod detector;
 pub mod effect;

@@ -195,9 +195,6 @@ pub use self::select::http::HttpClient;
 #[doc(inline)]
 pub use self::select::{Call, CallError, Failure, Outcome, Selector, ServiceClient, shard::KeyWatch};
 
-#[doc(hidden)]
-pub use crate::compat::paths::root::*;
-
 /// The `tracing` target of a member's lines, except those of [`LIFECYCLE_LOG`].
 pub(crate) const NODE_LOG: &str = "tidings";
 

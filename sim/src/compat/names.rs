@@ -1,6 +1,6 @@
 //! The old names of experiments, scenarios and settings.
 
-use tidings_core::compat::settings;
+use tidings_core::settings::old_names as settings;
 
 use crate::scenario::settings::DERIVING;
 use crate::sweep::Axis;

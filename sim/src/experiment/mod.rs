@@ -20,9 +20,6 @@ use crate::world::{HostIndex, HostTraffic, World, WorldConfig};
 pub(crate) use estimates::estimate_accuracy;
 use start::start_nodes;
 
-#[doc(hidden)]
-pub use crate::compat::paths::experiment::*;
-
 /// A measurement in a simulated cluster, with its targets.
 #[derive(Clone, Copy, Debug)]
 pub struct Experiment {

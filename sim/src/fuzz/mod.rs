@@ -29,9 +29,6 @@ use crate::world::IdentitiesConfig;
 
 pub use overlapping::draw_overlapping;
 
-#[doc(hidden)]
-pub use crate::compat::paths::fuzz::*;
-
 /// Minimum number of members in a random scenario. The next constant is the maximum.
 const NODES_MIN: usize = 5;
 const NODES_MAX: usize = 60;

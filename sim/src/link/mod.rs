@@ -20,9 +20,6 @@ use delay::Sampler;
 pub use delay::Delay;
 pub use preset::Preset;
 
-#[doc(hidden)]
-pub use crate::compat::paths::link::*;
-
 /// Maximum size of a datagram, in bytes. Larger ones would have to be fragmented on some networks.
 pub const DATAGRAM_BYTES_MAX: usize = 1_200;
 

@@ -49,9 +49,6 @@ pub(crate) use frames::{FAULTS_END, kind_of_act};
 pub use summary::RunSummary;
 pub use timer::PhaseTimer;
 
-#[doc(hidden)]
-pub use crate::compat::paths::run::*;
-
 /// Interval at which each member's view is compared with the members that really run.
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 

@@ -23,9 +23,6 @@ use crate::world::{HostSoftware, RegionsConfig};
 
 pub use settings::TuningSpec;
 
-#[doc(hidden)]
-pub use crate::compat::paths::scenario::*;
-
 /// A scenario file after parsing and validation.
 ///
 /// The tables `[regions]`, `[identities]` and `[messaging]` go with [`tuning`](Self::tuning). Only

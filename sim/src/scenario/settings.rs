@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize};
-use tidings_core::compat;
 use tidings_core::node::Tuning;
+use tidings_core::settings::old_names;
 use tidings_core::settings::profile::Profile;
 use tidings_core::settings::{SETTINGS, Setting, SettingValue};
 
@@ -78,7 +78,7 @@ impl TuningSpec {
                 _ => explicit.push(format!("{name}={value}")),
             }
         }
-        spec.explicit = compat::settings::parse(&explicit).map_err(|error| error.to_string())?.values;
+        spec.explicit = old_names::parse(&explicit).map_err(|error| error.to_string())?.values;
         Ok(spec)
     }
 }

@@ -42,5 +42,4 @@ pub use wishes::{EjectionRate, TuneRequirements, WishRanking, requirements};
 pub(crate) use wishes::{HOURS_PER_MONTH, Wish};
 pub use world::{NetworkSource, Pauses, RttMatrix, TuneWorld};
 
-#[doc(hidden)]
-pub use crate::compat::paths::tune::*;
+pub use crate::compat::tune::*;

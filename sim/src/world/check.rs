@@ -20,9 +20,6 @@ use crate::link::DATAGRAM_BYTES_MAX;
 use crate::process::Process;
 use crate::world::{ClusterHosts, HostIndex, World, member_states};
 
-#[doc(hidden)]
-pub use crate::compat::paths::check::*;
-
 /// A live record in a node's view: its owner, its key and its version.
 pub type ListedRecord = (Owner, Key, Version);
 

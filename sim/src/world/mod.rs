@@ -90,9 +90,6 @@ pub(crate) use identities::IdentitiesConfig;
 pub(crate) use messaging::{MessagingAction, MessagingLoad, SIMULATED_TOPIC};
 pub(crate) use regions::{RegionsConfig, RegisteredInstances, ShownImports};
 
-#[doc(hidden)]
-pub use crate::compat::paths::world::*;
-
 /// The number of a host, from 0, in the order in which hosts were added.
 pub type HostIndex = usize;
 

@@ -1,7 +1,7 @@
 //! The old names on the command line: a command, a flag, the protocol settings and a log target.
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use tidings_core::compat::settings;
+use tidings_core::settings::old_names as settings;
 use tidings_core::settings::{Setting, SettingError, SettingValue};
 use tracing_subscriber::filter::Targets;
 

@@ -2,6 +2,8 @@
 //! each setting does is documented at [`Tuning`].
 
 pub mod estimate;
+#[doc(hidden)]
+pub mod old_names;
 pub mod profile;
 
 use std::fmt;

@@ -114,9 +114,6 @@ use tidings_core::time::Time;
 use tidings_core::view::{Status, StopReason, View};
 use tidings_core::wire::cluster_tag;
 
-#[doc(hidden)]
-pub use crate::compat::paths::net_driver::*;
-
 /// How long the driver runs on after it has sent its leave message, so that repeats of the message are sent too.
 pub const LEAVE_LINGER: Duration = Duration::from_millis(200);
 

@@ -12,9 +12,6 @@ use tidings_core::histogram::Histogram;
 use tidings_core::node::{Node, QueueLengths};
 use tidings_core::view::Sizes;
 
-#[doc(hidden)]
-pub use crate::compat::paths::net_stats::*;
-
 /// If a timer fires more than this much too late, this process has stalled. That is counted and logged.
 pub const STALL: Duration = Duration::from_millis(250);
 

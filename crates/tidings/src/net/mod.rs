@@ -18,6 +18,3 @@ pub mod socket;
 mod source_address;
 pub mod streams;
 pub mod target;
-
-#[doc(hidden)]
-pub use crate::compat::paths::net::*;

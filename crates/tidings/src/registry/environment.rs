@@ -190,7 +190,7 @@ impl Variables<'_> {
     fn protocol(&self) -> Result<ProtocolChoice, EnvError> {
         let profile = self.read("TIDINGS_PROFILE", str::parse)?;
         let detect_within = self.read("TIDINGS_DETECT_WITHIN", parse_span)?;
-        let parse = |text: &str| tidings_core::compat::settings::parse(&split_list(text).collect::<Vec<_>>());
+        let parse = |text: &str| tidings_core::settings::old_names::parse(&split_list(text).collect::<Vec<_>>());
         let explicit = self.read("TIDINGS_TUNING", parse)?.unwrap_or_default();
         explicit.warnings.iter().for_each(|warning| tracing::warn!(target: NODE_LOG, "{warning}"));
         let variable = if explicit.values.is_empty() { "TIDINGS_DETECT_WITHIN" } else { "TIDINGS_TUNING" };

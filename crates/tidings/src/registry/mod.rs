@@ -87,6 +87,3 @@ pub use tidings_core::view::{
     UnhealthyReason, ViewReader,
 };
 pub use tidings_core::wire::{Story, StoryStep};
-
-#[doc(hidden)]
-pub use crate::compat::paths::registry::*;

@@ -8,9 +8,6 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use super::error::PickError;
 use super::{Call, InstancePicker, Pick, Picker};
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_chain::*;
-
 /// When a source in a [`Chain`] is used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum When {

@@ -10,9 +10,6 @@ use tidings_core::membership::{Generation, Member, NodeId, Peer};
 use tidings_core::records::{Instance, InstanceError, InstanceStatus, Key};
 use tidings_core::view::{View, ViewReader};
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_discovery::*;
-
 /// A source of services. A program that accepts any `Discovery` can be tested without a network, and run without
 /// gossip.
 ///

@@ -14,9 +14,6 @@ use super::Call;
 use super::outcome::Outcome;
 use tidings_core::time::Time;
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_failover::*;
-
 /// Settings for retries: how often, how fast and for how long a call is tried.
 ///
 /// ```

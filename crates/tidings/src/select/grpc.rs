@@ -18,9 +18,6 @@ use super::http::HttpClient;
 use super::run::{CallError, NoRetryReason, ServiceClient};
 use super::{Call, InstancePicker, Picker};
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_grpc::*;
-
 /// A channel for generated clients: `GreeterClient::new(channel)`. It is always ready. Clones share their connections.
 ///
 /// If no connection can be made, the call goes to another instance. If there is no instance, a call with a timeout
@@ -75,8 +72,8 @@ impl<P> Clone for Channel<P> {
 
 impl<P: InstancePicker> Channel<P> {
     /// A channel without TLS, for a [`ServiceClient`].
-    pub fn new(service: impl crate::compat::channel::IntoServiceClient<P>) -> Self {
-        Self { http: HttpClient::build(service.into_service_client(), None, true) }
+    pub fn new(service: ServiceClient<P>) -> Self {
+        Self { http: HttpClient::build(service, None, true) }
     }
 
     /// A channel that always uses TLS. Every instance must have a certificate for `name`, whatever its address.

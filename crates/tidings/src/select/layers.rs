@@ -20,9 +20,6 @@ use crate::registry::{Draining, Gate, Pass, Registry, ServiceWatch};
 use tidings_core::records::Instance;
 use tidings_core::view::{ServiceInstance, StopReason, ViewReader};
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_layers::*;
-
 type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Gives the watches back when one of them has a change.

@@ -79,6 +79,3 @@ pub use self::pick::Pick;
 pub use self::picker::{InstancePicker, Picker};
 pub use self::run::{CallError, Failure, ServiceClient};
 pub use self::selector::{Locality, Mismatch, Selection, Selector, zone_of};
-
-#[doc(hidden)]
-pub use crate::compat::paths::select::*;

@@ -16,9 +16,6 @@ use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceError, Key, check_name};
 use tidings_core::view::ViewReader;
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_names::*;
-
 /// Time between two resolutions of a name.
 pub const RESOLVE_EVERY: Duration = Duration::from_secs(10);
 

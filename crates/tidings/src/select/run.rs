@@ -20,9 +20,6 @@ use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
 use tidings_core::view::scope::LookupScope;
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_run::*;
-
 /// Why one try of a call failed. The function that makes the try returns it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Failure<E> {

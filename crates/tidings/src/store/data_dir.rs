@@ -93,7 +93,7 @@ impl DataDir {
             Some(name) if !saved_cluster::check(path, name)? => Some(name.to_owned()),
             _ => None,
         };
-        crate::compat::state_files::convert(path, now)?;
+        super::json_files::convert(path, now)?;
         let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster };
         let (mut before, mut address, mut peers) = (None, None, Vec::new());
         for entry in dir.recover(MEMBER, now)? {

@@ -4,6 +4,7 @@ pub(crate) mod copy_check;
 pub mod data_dir;
 pub(crate) mod disk_watch;
 pub mod journal;
+mod json_files;
 pub mod recorder;
 #[doc(hidden)]
 pub mod saved_cluster;

@@ -46,7 +46,7 @@ impl SavedView {
     /// # Errors
     /// [`DataDirError`]; the file is not changed.
     pub fn read(dir: &Path, now: u64) -> Result<Option<Self>, DataDirError> {
-        let content = match crate::compat::state_files::unconverted_view(dir)? {
+        let content = match super::json_files::unconverted_view(dir)? {
             Some(lines) => ViewFileContent::of_lines(lines),
             None => ViewFileContent::read(dir)?,
         };

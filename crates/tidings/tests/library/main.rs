@@ -6,7 +6,6 @@ mod drains;
 mod identities;
 mod keys;
 mod messaging;
-mod old_rust_names;
 mod pauses;
 mod promises;
 mod recording;

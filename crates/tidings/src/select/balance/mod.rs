@@ -46,9 +46,6 @@ use super::eject::Ejector;
 use super::hash::{SCRAMBLE_STEP, scramble};
 use tidings_core::time::Time;
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_balance::*;
-
 /// Chooses one of the candidates for a call.
 ///
 /// A balancer is not told how calls end. It reads what it needs from the candidates. What it computes from all

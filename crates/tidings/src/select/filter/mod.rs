@@ -322,6 +322,3 @@ impl Fields for ServiceInstance {
 
 #[cfg(test)]
 mod tests;
-
-#[doc(hidden)]
-pub use crate::compat::paths::select_filter::*;

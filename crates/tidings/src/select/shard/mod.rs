@@ -52,9 +52,6 @@ pub use self::assignment::{Shards, owner_of};
 pub use self::owned::{KeyChanges, OwnedKeys};
 pub use self::watch::KeyWatch;
 
-#[doc(hidden)]
-pub use crate::compat::paths::select_shard::*;
-
 #[cfg(doctest)]
 #[doc = include_str!("../../../../../docs/guides/sharding.md")]
 struct ShardingGuide;

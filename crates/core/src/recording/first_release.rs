@@ -5,14 +5,14 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use serde::Deserialize;
 
-use super::settings::{is_old, successor};
 use crate::membership::NodeId;
 use crate::records::Key;
+use crate::settings::old_names::{is_old, successor};
 use crate::wire::{FrameDecoder, RecordedConfig, RecordedInput, decode_recorded};
 
 /// If 0.1.0 recorded this configuration, translates its settings and returns the decoder for the frames that follow.
 /// Only the names of the settings tell such a recording from a later one.
-pub(crate) fn upgrade(config: &mut RecordedConfig) -> Option<FrameDecoder> {
+pub(super) fn upgrade(config: &mut RecordedConfig) -> Option<FrameDecoder> {
     let names: Vec<&str> = config.settings.iter().map(|(name, _)| name.as_str()).collect();
     if !names.iter().any(|name| is_old(name)) {
         return None;

@@ -7,13 +7,14 @@
 //! A recording contains no encryption keys: datagrams are decrypted before a node gets them, so the node needs no keys.
 //! But it contains everything that members publish about their services.
 
+mod first_release;
+
 use std::fmt::{self, Write as _};
 use std::io::{self, Read};
 use std::time::Duration;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::compat;
 use crate::effect::{Datagram, Input, InputError, Outbox, StreamReply, StreamRequest};
 use crate::membership::NodeId;
 use crate::node::{Config, Node, Tuning};
@@ -258,7 +259,7 @@ impl<R: Read> Replay<R> {
         let Some((_, RecordedFrame::Config(mut birth))) = next_frame(&mut source, &mut read, decode)? else {
             return Err(damaged("it does not contain the member's configuration"));
         };
-        let decode = compat::recording::upgrade(&mut birth).unwrap_or(decode);
+        let decode = first_release::upgrade(&mut birth).unwrap_or(decode);
         let mut tuning = Tuning::default();
         for (name, bits) in &birth.settings {
             let knob = settings::setting(name)?;

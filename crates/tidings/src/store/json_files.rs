@@ -42,7 +42,7 @@ const FILES: [OldFile; 4] = [
 ///
 /// # Errors
 /// An old file cannot be read or is damaged, or a new one cannot be written. The next start goes on at that file.
-pub(crate) fn convert(dir: &Path, now: u64) -> Result<(), DataDirError> {
+pub(super) fn convert(dir: &Path, now: u64) -> Result<(), DataDirError> {
     for file in FILES {
         match file.convert(dir, now) {
             // A member can do without a saved view.
@@ -65,7 +65,7 @@ fn warn_of_files_set_aside(dir: &Path) {
 }
 
 /// The entries of an old saved view that is not converted yet. Changes no file.
-pub(crate) fn unconverted_view<T: DeserializeOwned>(dir: &Path) -> Result<Option<Vec<T>>, DataDirError> {
+pub(super) fn unconverted_view<T: DeserializeOwned>(dir: &Path) -> Result<Option<Vec<T>>, DataDirError> {
     let Some(content) = VIEW.read_unconverted(dir)? else { return Ok(None) };
     let entries = content.entries.iter().map(|entry| serde_json::from_str(entry)).collect::<Result<_, _>>();
     entries.map(Some).map_err(|error| damaged(&dir.join(VIEW.name), &error.to_string()))

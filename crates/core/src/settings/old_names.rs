@@ -1,4 +1,5 @@
-//! Translates the protocol settings of 0.1.0 into those of [`SETTINGS`](crate::settings::SETTINGS).
+//! Translates the protocol settings of 0.1.0 into those of [`SETTINGS`](crate::settings::SETTINGS). Recordings,
+//! scenarios and configuration files have them.
 
 use std::ops::RangeInclusive;
 
@@ -51,7 +52,7 @@ pub fn is_old(name: &str) -> bool {
 }
 
 /// Today's name of a setting that is given together with the settings `names`. The error says why it has no effect.
-pub(super) fn successor<'a>(name: &'a str, names: &[&str]) -> Result<&'a str, String> {
+pub(crate) fn successor<'a>(name: &'a str, names: &[&str]) -> Result<&'a str, String> {
     if REMOVED.contains(&name) {
         return Err(format!("the setting {name} has no effect any more; remove it"));
     }
