@@ -1,4 +1,4 @@
-"""The benchmarks that fail if they miss their targets. `.ci/full benchmark` runs them, each alone."""
+"""The benchmarks that fail if they miss their targets. `.ci/full --release benchmark` runs them, each alone."""
 
 import re
 from concurrent.futures import ThreadPoolExecutor

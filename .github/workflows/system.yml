@@ -38,7 +38,7 @@ jobs:
               apt-get install --yes --no-install-recommends python3-dev python3-venv
               rustup toolchain install --profile minimal "$(grep ^rust-version.= Cargo.toml | tr -cd 0-9.)"
               git config --global --add safe.directory "*"
-              .ci/full ${{ matrix.kind }}'
+              .ci/full --release ${{ matrix.kind }}'
       - uses: actions/upload-artifact@v4
         if: always()
         with:
@@ -47,3 +47,19 @@ jobs:
             target/system/results.xml
             target/system/setup.log
             target/system/logs
+
+  fuzz:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
+      - name: Run each fuzz target for two minutes
+        run: SECONDS_EACH=120 .ci/fuzz
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: fuzz
+          path: fuzz/artifacts

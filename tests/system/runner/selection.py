@@ -1,7 +1,7 @@
 """A plugin of pytest that chooses tests by their steps, and orders them."""
 
 import pytest
-from runner.steps import KINDS, STEPS, Step
+from runner.steps import KINDS, ONLY_FOR_RELEASE, STEPS, Step
 
 
 def step_of(item: pytest.Item) -> Step:
@@ -12,16 +12,27 @@ def step_of(item: pytest.Item) -> Step:
 
 
 def chosen_steps(config: pytest.Config) -> set[str]:
+    names = config.getoption("step")
+    # A test that has failed is repeated whatever its step is.
+    left_out = set() if config.getoption("release") or config.getoption("lf") else ONLY_FOR_RELEASE
+    if not names:
+        return set(STEPS) - left_out
     chosen = set()
-    for name in config.getoption("step") or KINDS:
-        if name not in KINDS and name not in STEPS:
+    for name in names:
+        if name in STEPS:
+            chosen.add(name)
+        elif name not in KINDS:
             raise pytest.UsageError(f"there is no step '{name}'; .ci/full --list names all steps")
-        chosen.update([step.name for step in KINDS[name]] if name in KINDS else [name])
+        elif steps := {step.name for step in KINDS[name]} - left_out:
+            chosen |= steps
+        else:
+            raise pytest.UsageError(f"all steps of the kind '{name}' run only before a release; add --release")
     return chosen
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--step", action="append", metavar="NAME", help="run only this step, or this kind of steps")
+    parser.addoption("--release", action="store_true", help="also the steps that run only before a release")
 
 
 def pytest_configure(config: pytest.Config) -> None:

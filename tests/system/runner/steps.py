@@ -79,12 +79,12 @@ COMPATIBILITY = [
     Step("stopping", "tidings run stops real servers without a lost call", 25),
     Step("kubernetes-api", "imports from a real API server", 15, "openssl dig", runs_alone=True),
     Step("applications", "applications for Java and Go", 240, runs_alone=True),
-    Step("mixed-releases", "members of each release in one cluster with today's", 30, runs_alone=True),
-    Step("identities-upgrade", "a cluster of 0.1.2 turns identities on"),
-    Step("rules-upgrade", "a cluster of 0.1.3 has identities"),
-    Step("first-release", "the first release beside today's agent", 15),
+    Step("mixed-releases", "members of the last release in one cluster with today's", 30, runs_alone=True),
+    Step("identities-upgrade", "a cluster of the last release turns identities on"),
+    Step("too-old", "a member of 0.1.4 is refused, and the log says why"),
+    Step("first-release", "the data of the first release is converted, also under kill -9", 15),
     Step("resolver-upgrade", "Go's resolver in an upgrade", 15, "go"),
-    Step("released-programs", "programs written for each release compile", 60, runs_alone=True),
+    Step("released-programs", "the last release's tests and examples for Python and Node.js", 15, "npm cc openssl"),
     Step("packages", "the wheel, the npm tarball and the jars of a release", 60, "npm javac mvn", runs_alone=True),
     Step("install-from-source", "the README's install command", 120, runs_alone=True),
     Step("install", "the static program, the package and the image", 120, runs_alone=True),
@@ -126,6 +126,15 @@ KINDS = {
 }
 STEPS = {step.name: step for steps in KINDS.values() for step in steps}
 
+# These run only with `--release`, or by their names. All others together must stay within two hours on two cores.
+MEASURING = {*(step.name for step in BENCHMARK), "layers", "planted", "tune-holds", "tune-safe"}
+PACKAGING = {"packages", "install-from-source", "install"}
+MANY_FRAMEWORKS = {"applications", "faults", "rollouts", "runtimes", "stopping"}
+ONLY_FOR_RELEASE = MEASURING | PACKAGING | MANY_FRAMEWORKS
+
 if __name__ == "__main__":
     for kind, steps in KINDS.items():
-        print(kind, *(f"  {step.name:20} {step.purpose}" for step in steps), sep="\n")
+        print(kind)
+        for step in steps:
+            mark = " (--release)" if step.name in ONLY_FOR_RELEASE else ""
+            print(f"  {step.name:20} {step.purpose}{mark}")
