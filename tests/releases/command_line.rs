@@ -1,10 +1,8 @@
 //! Runs the command lines of a release, and finds a program's commands, flags and variables. The simulator's tests use
 //! this file too.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Mutex;
 
 use regex_lite::Regex;
 
@@ -17,7 +15,6 @@ pub(crate) struct CommandLine<'a> {
 }
 
 /// What a command has printed, and how it has ended.
-#[derive(Clone)]
 pub(crate) struct Finished {
     pub(crate) code: Option<i32>,
     pub(crate) text: String,
@@ -42,39 +39,18 @@ impl CommandLine<'_> {
         Finished { code: output.status.code(), text: text(&output.stdout), errors: text(&output.stderr) }
     }
 
-    /// The commands, flags and variables in the help of the program `name`, and those of `frozen` that the help hides.
-    pub(crate) fn names(&self, name: &str, frozen: &Facts) -> Facts {
-        let mut found = self.in_help(name);
-        let is_accepted = |fact: &&String| {
-            let Some(("commands" | "flags", line)) = fact.split_once(": ") else { return false };
-            let errors = self.help(format!("{line} --help")).errors;
-            !errors.contains("unexpected argument") && !errors.contains("unrecognized subcommand")
-        };
-        let hidden: Vec<String> = frozen.difference(&found).filter(is_accepted).cloned().collect();
-        found.extend(hidden);
-        found
-    }
-
-    /// Runs a line that asks for help. Each release asks for hundreds of the same texts, so they are kept.
-    fn help(&self, line: String) -> Finished {
-        static KNOWN: Mutex<BTreeMap<(PathBuf, String), Finished>> = Mutex::new(BTreeMap::new());
-        let mut known = KNOWN.lock().expect("the program has started each time");
-        known.entry((self.program.clone(), line)).or_insert_with_key(|(_, line)| self.run(line)).clone()
-    }
-
-    fn in_help(&self, command: &str) -> Facts {
-        let help = self.help(format!("{command} -h")).text;
+    /// The commands, flags and variables in the help of `command` and of its subcommands.
+    pub(crate) fn names(&self, command: &str) -> Facts {
+        let help = self.run(&format!("{command} --help")).text;
         let help = help.split("\nExamples:").next().unwrap_or_default();
         let mut found = Facts::from([format!("commands: {command}")]);
-        // The short help leaves rare options out. `public-names.txt` has their flags, but not their variables.
-        let long_help = self.help(format!("{command} --help")).text;
-        found.extend(captured(r"\[env:\s+(\w+)", &long_help).iter().map(|name| format!("variables: {name}")));
+        found.extend(captured(r"\[env:\s+(\w+)", help).iter().map(|name| format!("variables: {name}")));
         let flags = captured(r"(?m)^  (?:(-\w), |    )(--[\w-]+)", help);
         found.extend(flags.iter().map(|flag| format!("flags: {command} {flag}")));
         let is_list = |part: &&str| part.starts_with("Commands:") || part.starts_with("Commands to ");
         let listed = help.split("\n\n").filter(is_list).collect::<Vec<_>>().join("\n");
         for name in captured(r"(?m)^  ([a-z-]+)", &listed).iter().filter(|name| *name != "help") {
-            found.extend(self.in_help(&format!("{command} {name}")));
+            found.extend(self.names(&format!("{command} {name}")));
         }
         found
     }

@@ -15,6 +15,7 @@ use tonic::transport::Channel;
 use crate::agent::{Agent, MEMBERS, leaves, list, text};
 use crate::command_line::{CommandLine, captured};
 use crate::handover::handover;
+use crate::last_run::{RESTARTED, last_runs};
 use crate::release::{Facts, Program, Release, files_below};
 use crate::signed_data::signed_data;
 use crate::support::blocking::{block_on, eventually};
@@ -31,6 +32,9 @@ fn what_each_release_stored_opens_whole() {
         let tidings = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings")), dir: copy.path() };
         let mut found = saved_views(&release.dir);
         found.extend(leave_saved_cluster(&tidings));
+        if !release.plan["members"][RESTARTED].is_null() {
+            found.extend(last_runs(&tidings, &release));
+        }
         // What the first start has written must open too.
         let (first, second) = (restored(&tidings, &release), restored(&tidings, &release));
         found.extend(first.intersection(&second).cloned());
@@ -47,7 +51,7 @@ fn what_each_release_stored_opens_whole() {
             found.extend(token_decisions(&tidings, &release));
         }
         found.extend(configs(&tidings));
-        release.require("data.txt", Program::Agent, &found);
+        release.require_data(Program::Agent, &found);
     });
 }
 
@@ -169,7 +173,7 @@ pub(crate) fn checks(name: &str, agent: &Agent) -> Facts {
 }
 
 /// The fields of the file of services after the agent has written it again. No API shows all of them.
-fn saved_again(name: &str, agent: &Agent, dir: &Path) -> Facts {
+pub(crate) fn saved_again(name: &str, agent: &Agent, dir: &Path) -> Facts {
     let passing = json!({"service": "passing", "id": "passing", "address": {"host": "127.0.0.1", "port": 1}});
     for (method, body) in [("PUT", passing), ("DELETE", Value::Null)] {
         let (status, answer) = agent.ask(method, "/v2/registrations/passing", &body);

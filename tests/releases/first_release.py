@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades from 0.1.0, whose files must be converted and whose members cannot be in today's cluster.
+"""Starts from the data directories of 0.1.0, and kills the agent while it converts them.
 
 first_release.py [SEED]
 """
@@ -14,18 +14,17 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
-from harness.builds import FIRST_RELEASE, program_of
 from harness.waiting import until
-from members import HERE, TODAY, Member, isolate, run
+from members import HERE, TODAY, Member, isolate
 
 KILLS = 100
-FROZEN = HERE / FIRST_RELEASE
+FROZEN = HERE / "948440e"
 OPTIONS = json.loads((FROZEN / "plan.json").read_text())["members"]
 OLD_FILES = ["state.json", "keyring.json", "offers.json", "view.json"]
 
 
-def start(program: Path, name: str, more: str = "") -> Member:
-    return Member(program, list(OPTIONS).index(name), name, f"--data-dir {name} {OPTIONS[name]} {more}")
+def start(name: str) -> Member:
+    return Member(TODAY, list(OPTIONS).index(name), name, f"--data-dir {name} {OPTIONS[name]}")
 
 
 def copy_release() -> None:
@@ -38,7 +37,7 @@ def copy_release() -> None:
 
 
 def known(member: Member) -> object:
-    """What a member has restored, in the words that both versions use."""
+    """What a member has restored."""
     services = member.get("/v1/agent/services").values()
     checks = member.get("/v1/agent/checks").values()
     return [
@@ -49,54 +48,24 @@ def known(member: Member) -> object:
     ]
 
 
-def upgrade_all_and_roll_back(released: Path) -> None:
+def meet_at_saved_addresses() -> None:
     copy_release()
-    found = []
-    # At the first start, the members have only their saved addresses. The old release may forget those.
-    seeds = "--join 127.0.0.1:7900,127.0.0.1:7901"
-    for program, more in [(TODAY, ""), (released, seeds), (TODAY, seeds)]:
-        members = [start(program, name, more) for name in OPTIONS]
-        for member in members:
-            wait_for_both(member.ready())
-        found.append([known(member) for member in members])
-        if program == released:
-            members[0].must("PUT", "/v1/agent/service/register", {"Name": "late", "Address": "127.0.0.1", "Port": 1})
-            found.append([known(member) for member in members])
-        for member in members:
-            member.kill()
-    for today, old in [(found[0], found[1]), (found[3], found[2])]:
-        if today != old:
-            sys.exit(f"FAILED: today's members have {today}, and the old ones {old}")
-    print("upgrade, rollback and a second upgrade keep ids, keys, registrations and checks")
+    members = [start(name) for name in OPTIONS]
+    for member in members:
+        wait_for_both(member.ready())
+    for member in members:
+        member.kill()
+    print("the members have met at their saved addresses")
 
 
 def wait_for_both(member: Member) -> None:
     until("both members have met", lambda: len(member.get("/v2/members")["members"]) == len(OPTIONS))
 
 
-def meet(released: Path, options: str) -> None:
-    """Today's member names the old release, whichever of the two joins the other."""
-    for programs in [(released, TODAY), (TODAY, released)]:
-        seed = Member(programs[0], 0, "seed", options).ready()
-        joiner = Member(programs[1], 1, "joiner", f"{options} --join {seed.gossip} --join-timeout 5s")
-        log = wait_for_warning(seed if programs[0] == TODAY else joiner)
-        if "cluster key" in log:
-            sys.exit(f"FAILED: the key is blamed:\n{log}")
-        seed.kill()
-        joiner.kill()
-    print(f"a member of the old release is named {'with' if options else 'without'} a key")
-
-
-def wait_for_warning(member: Member) -> str:
-    until(f"{member.name} names the release", lambda: "the release 0.1.0" in member.log.read_text())
-    time.sleep(1)
-    return member.log.read_text()
-
-
 def begin_conversion() -> tuple[Member, float]:
     """Returns when the member has locked its data directory, which it does just before the conversion."""
     copy_release()
-    member = start(TODAY, "alpha")
+    member = start("alpha")
     return member, appearance(Path("alpha/lock"))
 
 
@@ -110,7 +79,7 @@ def appearance(path: Path) -> float:
 
 
 def restored() -> object:
-    member = start(TODAY, "alpha").ready()
+    member = start("alpha").ready()
     found = known(member)
     member.kill()
     peers = [line for line in Path("alpha/member.jsonl").read_text().splitlines() if '"peer"' in line]
@@ -139,10 +108,6 @@ def kill_during_conversion(seed: int) -> None:
 
 
 if __name__ == "__main__":
-    old = program_of(FIRST_RELEASE)
     isolate()
-    upgrade_all_and_roll_back(old)
-    Path("key").write_text(run(TODAY, "keygen"))
-    meet(old, "--key-file key")
-    meet(old, "")
+    meet_at_saved_addresses()
     kill_during_conversion(int(sys.argv[1]) if sys.argv[1:] else 1)

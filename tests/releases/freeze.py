@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Freezes a commit as a release: freeze.py COMMIT
 
-It writes tests/releases/COMMIT with the programs and sources of that commit, and with the scripts and tests of this
-checkout. README.md beside this file says what the folder holds.
+It writes tests/releases/COMMIT and replaces tests/releases/documented, with the programs and sources of that commit and
+with the scripts and tests of this checkout. README.md beside this file says what the folders hold.
 """
 
 import hashlib
@@ -10,6 +10,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -18,12 +19,12 @@ from urllib.parse import urlencode
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
+import documented
 from handover import store_handover
-from harness.builds import RELEASES_TARGET, programs_of, releases, sources_of
+from harness.builds import last_release, programs_of, sources_of
 from harness.packages import ROOT
 from harness.waiting import until
-from members import ENVIRONMENT, HERE, Member, isolate, run
-from node_api import freeze_declarations
+from members import ENVIRONMENT, HERE, PATIENCE_S, Member, isolate, run
 from signed_data import store_signed_data
 
 PROGRAMS = ["tidings", "tidings-sim"]
@@ -31,13 +32,6 @@ PROGRAMS = ["tidings", "tidings-sim"]
 # What people write, and not the programs. It is taken over from the release before, and NEXT is laid over it.
 WRITTEN = ["plan.json", "config", "scenarios", "tokens", "policy.toml", "fields.j2", "reason.j2"]
 NEXT = HERE / "next"
-SPRING_TEST = Path("src/test/java/tidings/spring/ReleasedApiTest.java")
-
-GOLDEN = {
-    "public-names.txt": "tests/public-names.txt",
-    "golden/wire": "crates/core/src/wire/golden",
-    "golden/data-dir": "tests/data-dir",
-}
 
 # Together, these requests use every part of the file of services.
 TTL = {"TTL": "1h", "Status": "passing"}
@@ -197,6 +191,19 @@ def store_data(tidings: Path, options: dict[str, str]) -> None:
         sys.exit("FAILED: alpha/services.jsonl has no appended removal; was it compacted?")
 
 
+def store_pending_lease(tidings: Path, options: dict[str, str]) -> None:
+    """Writes the data directory of a member whose lease has run out by a reboot, and which then restarts."""
+    before = Member(tidings, 9, "kappa", f"{options['kappa']} --data-dir kappa").ready()
+    write_as_etcd_client(before)
+    before.stop()
+    ENVIRONMENT["TIDINGS_BOOT_ID"] = "rebooted"
+    member = Member(tidings, 9, "kappa", f"{options['kappa']} --data-dir kappa").ready()
+    until("the lease is saved as pending", lambda: '"is_pending":true' in Path("kappa/services.jsonl").read_text())
+    member.process.send_signal(signal.SIGUSR2)
+    member.process.wait(PATIENCE_S)
+    member.log.unlink()
+
+
 def store_results(simulator: Path) -> None:
     Path("results").mkdir()
     run(simulator, "run", "scenarios/plain.toml", "--result", "results/run.json")
@@ -205,6 +212,7 @@ def store_results(simulator: Path) -> None:
     Path("results/sweep.json").write_text(run(simulator, "sweep", "scenarios/plain.toml", *grid))
     # With pauses, the answer is not the default.
     run(simulator, "tune", "--nodes", "10", "--pauses", "400ms/100s", "--out", "results/tune.json")
+    run(simulator, "tune", "--nodes", "10", "--pauses", "2s/30d", "--out", "results/tune-rare-pauses.json")
 
 
 def checksum(folder: Path) -> str:
@@ -216,47 +224,27 @@ def checksum(folder: Path) -> str:
 
 def write_lists(commit: str, programs: Path) -> None:
     """Lets today's tests write down what they find with the programs in the folder `programs`."""
-    lists = [HERE / commit / name for name in ("data.txt", "surface.txt")]
-    for path in lists:
-        path.touch()
+    (documented.FOLDER / "names.txt").write_text("")
+    data = HERE / commit / "data.txt"
     environment = {**os.environ, "FREEZE_RELEASE": commit, "FREEZE_PROGRAMS": str(programs)}
     for command, target in [("test", "releases"), ("test-sim", "simulator")]:
-        tests = ["cargo", command, "--locked", "--test", target, "each_release", "--", "--test-threads", "1"]
+        tests = ["cargo", command, "--locked", "--test", target, "_release_", "--", "--test-threads", "1"]
         subprocess.run(tests, cwd=ROOT, env=environment, check=True)
-    for path in lists:
-        path.write_text("".join(sorted(set(path.read_text().splitlines(keepends=True)))))
+    data.write_text("".join(sorted(set(data.read_text().splitlines(keepends=True)))))
 
 
 def write_from_sources(commit: str) -> None:
     with sources_of(commit) as sources:
-        for name, source in GOLDEN.items():
-            copy(sources / source, HERE / commit / name)
-        rust_api = [sys.executable, "-B", str(HERE / "rust_api.py"), str(sources), str(HERE / commit / "rust")]
-        subprocess.run(rust_api, env={**os.environ, "CARGO_TARGET_DIR": str(RELEASES_TARGET)}, check=True)
-        freeze_declarations(sources / "bindings/node", HERE / commit / "node")
-        (HERE / commit / "python.txt").write_text(python_api(sources / "bindings/python"))
-        write_spring_api(sources / "bindings/spring", HERE / commit / "spring")
-
-
-def write_spring_api(starters: Path, out: Path) -> None:
-    """Lets today's test write down what it finds in the starters of the release."""
-    shutil.copy(ROOT / "bindings/spring" / SPRING_TEST, starters / SPRING_TEST)
-    out.mkdir()
-    maven = ["mvn", "--batch-mode", "--quiet", "-Pchecks", "test", f"-Dtest={SPRING_TEST.stem}"]
-    subprocess.run(maven, cwd=starters, env={**os.environ, "FREEZE_INTO": str(out)}, check=True)
-
-
-def python_api(package: Path) -> str:
-    subprocess.run([sys.executable, "-m", "venv", package / "venv"], check=True)
-    python = package / "venv/bin/python"
-    subprocess.run([python, "-m", "pip", "install", "--quiet", "-r", package / "requirements.txt"], check=True)
-    return run(python, str(HERE / "python_api.py"), "--list", str(package / "src"))
+        copy(sources / "tests/data-dir", HERE / commit / "golden/data-dir")
+        documented.freeze_documented(sources)
 
 
 def store(commit: str) -> None:
     isolate()
+    # No machine has this id, so each later start counts as one after a reboot, whenever and wherever it runs.
+    ENVIRONMENT["TIDINGS_BOOT_ID"] = "frozen"
     tidings, simulator = programs_of(commit, *PROGRAMS)
-    before = HERE / releases()[-1]
+    before = HERE / last_release()
     for name in WRITTEN:
         if (before / name).exists():
             copy(before / name, Path(name))
@@ -266,6 +254,7 @@ def store(commit: str) -> None:
     store_data(tidings, options)
     store_signed_data(tidings, options)
     store_handover(tidings, options)
+    store_pending_lease(tidings, options)
     store_results(simulator)
     shutil.copytree(".", HERE / commit)
 
@@ -288,7 +277,7 @@ def freeze(revision: str) -> None:
     with (HERE / "checksums.txt").open("a") as checksums:
         checksums.write(f"{commit} {checksum(folder)}\n")
     shutil.rmtree(NEXT, ignore_errors=True)
-    print(f"{folder} is written; README.md has the remaining steps")
+    print(f"{folder} is written")
 
 
 if __name__ == "__main__":

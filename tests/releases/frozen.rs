@@ -1,4 +1,4 @@
-//! What a release froze is never rewritten, and today's lists of names and golden bytes contain all of it.
+//! What a release froze is never rewritten, and today's golden state files have all its fields.
 
 use std::fs;
 use std::path::Path;
@@ -10,8 +10,8 @@ use crate::data::state_file_fields;
 use crate::release::{Facts, Release, files_below};
 use crate::support::files::root;
 
-/// The release whose bytes and names are not in today's lists. See `docs/guides/upgrade.md`.
-const BEFORE_THE_LISTS: &str = "948440e";
+/// The release that had no golden state files.
+const FIRST_RELEASE: &str = "948440e";
 
 #[test]
 fn no_file_of_a_release_was_changed_added_or_removed() {
@@ -23,36 +23,14 @@ fn no_file_of_a_release_was_changed_added_or_removed() {
 }
 
 #[test]
-fn the_list_of_public_names_has_only_grown() {
-    has_only_grown("public-names.txt", "tests/public-names.txt", |path| {
-        read(path).lines().map(str::to_owned).collect()
-    });
-}
-
-#[test]
-fn the_golden_bytes_of_the_wire_have_only_grown() {
-    // An entry is a name, and indented lines of hexadecimal digits.
-    let entries = |path: &Path| read(path).replace("\n    ", " ").lines().map(str::to_owned).collect();
-    has_only_grown("golden/wire", "crates/core/src/wire/golden", entries);
-}
-
-#[test]
 fn the_golden_state_files_have_only_gained_fields() {
-    has_only_grown("golden/data-dir", "tests/data-dir", state_file_fields);
-}
-
-/// Compares a frozen file, or each file of a frozen folder, with today's.
-#[track_caller]
-fn has_only_grown(frozen: &str, today: &str, entries: impl Fn(&Path) -> Facts) {
-    for release in Release::all(root()).iter().filter(|release| release.commit != BEFORE_THE_LISTS) {
-        let (frozen, today) = (release.dir.join(frozen), root().join(today));
-        let pairs = match frozen.is_dir() {
-            true => files_below(&frozen).iter().map(|name| (frozen.join(name), today.join(name))).collect(),
-            false => vec![(frozen, today)],
-        };
-        for (frozen, today) in pairs {
-            let lost: Vec<String> = entries(&frozen).difference(&entries(&today)).cloned().collect();
-            assert!(lost.is_empty(), "{today:?} has lost what {} had: {lost:#?}", release.commit);
+    for release in Release::all(root()).iter().filter(|release| release.commit != FIRST_RELEASE) {
+        let folder = release.dir.join("golden/data-dir");
+        for name in files_below(&folder) {
+            let frozen = state_file_fields(&folder.join(&name));
+            let today = state_file_fields(&root().join("tests/data-dir").join(&name));
+            let lost: Vec<_> = frozen.difference(&today).collect();
+            assert!(lost.is_empty(), "tests/data-dir/{name} has lost what {} had: {lost:#?}", release.commit);
         }
     }
 }

@@ -1,10 +1,7 @@
 #!/usr/bin/env python3
-"""Upgrades a cluster of 0.1.2 and turns identities on, by the steps of docs/guides/identities.md. No call may fail.
+"""Upgrades a cluster of the last release and turns identities on, as docs/guides/identities.md says. No call may fail.
 
-Half of the members get their identity with the upgrade, so that members that sign also run beside those of 0.1.2.
-
-With the argument 0.1.3, it upgrades a cluster of that release which has identities. After each restart, an old and a
-new agent each take a revocation, and all members must get both.
+Half of the members get their identity with the upgrade, so that members that sign also run beside those of the release.
 """
 
 import signal
@@ -14,12 +11,11 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
-from harness.builds import program_of
+from harness.builds import last_release, program_of
 from harness.calls import Caller, healthy_ports, serve
 from harness.waiting import until
 from members import PATIENCE_S, TODAY, Member, isolate, run
 
-RELEASE = "d5a7355"
 MEMBERS = 4
 HTTP_PORTS = [8500 + number for number in range(MEMBERS)]
 KEY = "--key-file key"
@@ -42,7 +38,7 @@ def restart(members: list[Member], number: int, options: str, caller: Caller) ->
     """Sends the signal of `systemctl restart`. The instance comes back from the data directory."""
     old = members[number]
     with caller.without(HTTP_PORTS[number]):
-        old.process.send_signal(signal.SIGUSR2 if old.program == TODAY else signal.SIGTERM)
+        old.process.send_signal(signal.SIGUSR2)
         old.process.wait(PATIENCE_S)
         members[number] = start(TODAY, number, options)
     wait_for_instances()
@@ -60,7 +56,7 @@ def restart_all(members: list[Member], options: str, caller: Caller) -> None:
 
 
 def main() -> None:
-    released = program_of(RELEASE)
+    released = program_of(last_release())
     isolate()
     Path("key").write_text(run(released, "keygen"))
     members = [start(released, number, KEY, is_first=number == 0) for number in range(MEMBERS)]
@@ -82,39 +78,5 @@ def main() -> None:
     print(run(TODAY, "doctor"), end="")
 
 
-def revoke_at(members: list[Member], number: int, identity: str) -> None:
-    """Uses the command of the agent's own release."""
-    run(members[number].program, "revoke", identity, "--identity", "ann", "--api", f"127.0.0.1:{HTTP_PORTS[number]}")
-    until(
-        f"all have revoked {identity}",
-        lambda: all(identity in one.get("/v2/identity")["rules"]["revoked"] for one in members),
-    )
-
-
-def upgrade_with_identities() -> None:
-    released = program_of("d28bbb6")
-    isolate()
-    run(released, "ca", "init", "--cluster", "demo", "--dir", "ca")
-    run(released, "ca", "issue", "operator/ann", "--dir", "ca", "--out", "ann")
-    members = []
-    for number in range(MEMBERS):
-        run(released, "ca", "issue", f"agent/m{number}", "--dir", "ca", "--out", f"identity-{number}")
-        members.append(start(released, number, IDENTITY, is_first=number == 0))
-        registration = {"service": "web", "address": {"host": "127.0.0.1", "port": serve()}}
-        members[number].must("POST", "/v2/registrations", registration)
-    wait_for_instances()
-    revoke_at(members, 0, "service/before")
-    caller = Caller("web", HTTP_PORTS, MEMBERS - 1)
-    for number in range(MEMBERS):
-        restart(members, number, IDENTITY, caller)
-        revoke_at(members, number, f"service/at-new-{number}")
-        revoke_at(members, MEMBERS - 1, f"service/at-old-{number}")
-    caller.finish()
-    print(run(TODAY, "doctor"), end="")
-
-
 if __name__ == "__main__":
-    if sys.argv[1:] == ["0.1.3"]:
-        upgrade_with_identities()
-    else:
-        main()
+    main()

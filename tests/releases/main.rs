@@ -1,4 +1,4 @@
-//! Programs and data of every release keep working. `README.md` beside this file says what is frozen, and how.
+//! The data of every release opens, and the names of the last one work. `README.md` beside this file says how.
 #![cfg(unix)]
 
 #[path = "../support/mod.rs"]
@@ -9,7 +9,8 @@ mod command_line;
 mod data;
 mod frozen;
 mod handover;
+mod last_run;
+mod names;
 mod release;
 mod signed_data;
-mod surface;
 mod tokens;

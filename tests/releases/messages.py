@@ -1,4 +1,4 @@
-"""Messages, values and queries between the versions, or beside a release that has none of them. Part of mixed.py."""
+"""Messages, values and queries between the versions. Part of mixed.py."""
 
 import json
 import sys
@@ -13,9 +13,6 @@ from typing import Any
 from harness.waiting import until
 from members import PATIENCE_S, TODAY, Member
 
-BEFORE_MESSAGES = ["f32790b", "d5a7355", "d28bbb6"]
-# In 0.1.4, the crash of a member that has never published gives a notice too, and a restart takes a query again.
-FIRST_WITH_MESSAGES = "bd0cbe0"
 MESSAGES_FROM_RELEASE = 500
 
 
@@ -49,30 +46,24 @@ def publish(member: Member, count: int) -> None:
         print(f"{member.name} has published only {number} of {count} messages in time", file=sys.stderr)
 
 
-def exchange_messages(commit: str, members: list[Member], count: int) -> None:
-    """Each version sends to the other. If the release has no messages, two members of today exchange them."""
+def exchange_messages(members: list[Member], count: int) -> None:
+    """Each version sends to the other."""
     new = [member for member in members if member.program == TODAY]
     old = [member for member in members if member.program != TODAY]
-    if commit in BEFORE_MESSAGES:
-        exchange(new[0], new[1], members, old, count)
-        return
-    exchange(new[0], old[0], members, [], count)
-    exchange(old[0], new[0], members, [], MESSAGES_FROM_RELEASE)
+    exchange(new[0], old[0], members, count)
+    exchange(old[0], new[0], members, MESSAGES_FROM_RELEASE)
     answer_query(new[0], old[0])
     answer_query(old[0], new[0])
 
 
-def crash_beside_release(commit: str, released: Path) -> None:
+def crash_beside_release(released: Path) -> None:
     """Which crashes give a notice at each version, and what becomes of a query whose member restarts."""
-    if commit in BEFORE_MESSAGES:
-        return
     new = Member(TODAY, 0, "new", "").ready()
     old = Member(released, 1, "old", f"--join {new.gossip}").ready()
     at_new, at_old = (open_stream(one, "GET", "/v2/messages/load") for one in (new, old))
-    is_first = commit == FIRST_WITH_MESSAGES
     for name, program, notified in [
-        ("silent-new", TODAY, [at_old] if is_first else []),
-        ("silent-old", released, [at_old, at_new] if is_first else []),
+        ("silent-new", TODAY, []),
+        ("silent-old", released, []),
         ("publisher", TODAY, [at_old, at_new]),
     ]:
         member = join(program, name, new)
@@ -84,15 +75,11 @@ def crash_beside_release(commit: str, released: Path) -> None:
         notices = [next(stream) for stream in notified]
         if any((notice.get("reason"), notice.get("member")) != ("sender_lost", name) for notice in notices):
             sys.exit(f"FAILED: the crash of {name} gives {notices}")
-    for asker, name, program, results in [
-        (new, "asked-new", TODAY, ["failed"]),
-        (new, "asked-old", released, ["failed", "no_handler"] if is_first else ["failed"]),
-        (old, "asked-by-old", TODAY, ["no_handler"] if is_first else ["failed"]),
-    ]:
+    for asker, name, program in [(new, "asked-new", TODAY), (new, "asked-old", released), (old, "asked-by-old", TODAY)]:
         result = restart_during_query(asker, program, name)
-        print(f"{commit}: {name} restarts during a query, and {asker.name} gets {result}", flush=True)
-        if result not in results:
-            sys.exit(f"FAILED: the result must be one of {results}")
+        if result != "failed":
+            sys.exit(f"FAILED: {name} restarts during a query, and {asker.name} gets {result}")
+    print("a crash and a restart give the same notices and results at each version", flush=True)
     new.stop()
     old.stop()
 
@@ -141,9 +128,7 @@ def answer_query(sender: Member, receiver: Member) -> None:
         sys.exit(f"FAILED: a query of {sender.name} to {receiver.name} has the results {answers}")
 
 
-def exchange(sender: Member, receiver: Member, members: list[Member], old: list[Member], count: int) -> None:
-    """`old` are the members that have no messages."""
-    before = [member.get("/v2/view")["fingerprint"] for member in old]
+def exchange(sender: Member, receiver: Member, members: list[Member], count: int) -> None:
     connection = HTTPConnection(receiver.http, timeout=PATIENCE_S)
     connection.request("GET", "/v2/messages/load")
     response = connection.getresponse()
@@ -161,10 +146,8 @@ def exchange(sender: Member, receiver: Member, members: list[Member], old: list[
     sender.must("PUT", "/v2/values/large", {"data": "x" * 2000})
     until("the other member has the value", lambda: len(receiver.get("/v2/values")["values"]) == 1)
     until("all have the same records", lambda: all(one.get("/v2/agreement")["share"] == 1 for one in members))
-    if [member.get("/v2/view")["fingerprint"] for member in old] != before:
-        sys.exit("FAILED: a member of the release shows a value or a message")
     answers = json.loads(sender.must("POST", "/v2/queries/load", {}))["answers"]
-    wanted = {member.name: "unsupported" if member in old else "no_handler" for member in members}
+    wanted = {member.name: "no_handler" for member in members}
     if {answer["member"]: answer["result"] for answer in answers} != wanted:
         sys.exit(f"FAILED: a query has the results {answers}")
     sender.must("DELETE", "/v2/values/large")

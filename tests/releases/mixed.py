@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Runs today's program in one cluster with that of each release since 0.1.1, with a key.
+"""Runs today's program in one cluster with that of the last release.
 
-Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
-see that. Members that know tags also change those. Halfway, a member of each version crashes, and each version changes
-the key. With a release that has identities, all this runs a second time with them in place of the key: each version
-then renews a certificate, applies a policy and revokes an identity. The members also exchange messages: see
-messages.py. Then a tag and an import cross a member of the release, and each version imports a region of the other.
-At last, clients of other registries move between the versions: see moves.py.
+Four members are upgraded one by one, and rolled back. After each step, every member changes its instances and its tags,
+and all must see that. Halfway, a member of each version crashes, and each version changes the key. All this runs a
+second time with identities in place of the key: each version then renews a certificate, applies a policy and revokes an
+identity. The members also exchange messages: see messages.py. Then a tag and an import cross a member of the release,
+and each version imports a region of the other. At last, clients of other registries move between the versions: see
+moves.py.
 """
 
 import argparse
@@ -19,7 +19,7 @@ from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
-from harness.builds import FIRST_RELEASE, program_of, releases
+from harness.builds import last_release, program_of
 from harness.waiting import until
 from members import TODAY, Member, isolate, run
 from messages import crash_beside_release, exchange_messages
@@ -27,9 +27,6 @@ from moves import move_clients
 
 MEMBERS = 4
 TAG_BYTES_MAX = 300
-# The members of 0.1.1 pass tags and imports on, but do not show them.
-BEFORE_TAGS_AND_IMPORTS = "f32790b"
-BEFORE_IDENTITIES = [BEFORE_TAGS_AND_IMPORTS, "d5a7355"]
 # With identities, more messages than a member may have records.
 MESSAGES = {"keys": 500, "identities": 50_000}
 # Three policies.
@@ -43,9 +40,8 @@ class Cluster:
 
     kind = "keys"
 
-    def __init__(self, commit: str, program: Path) -> None:
-        self.folder = f"{commit}-{self.kind}"
-        self.programs_with_tags = [TODAY] if commit == BEFORE_TAGS_AND_IMPORTS else [TODAY, program]
+    def __init__(self, program: Path) -> None:
+        self.folder = self.kind
         Path(self.folder).mkdir()
         self.make_secrets(program)
         self.members = [self.start(number, program, is_first=number == 0) for number in range(MEMBERS)]
@@ -105,13 +101,12 @@ class Cluster:
                 sys.exit(f"FAILED: {member.name} could not read everything: {unread}")
 
     def change_tags(self) -> None:
-        """Members that know tags set the longest ones. They see those of each other, and all keep the same view."""
-        tagged = [member for member in self.members if member.program in self.programs_with_tags]
+        """All members set the longest tags. They see those of each other, and keep the same view."""
         before = [generations(member) for member in self.members]
-        wanted = {member.name: {"k": f"{member.name}-{self.weight}".ljust(TAG_BYTES_MAX - 2, "x")} for member in tagged}
-        for member in tagged:
+        wanted = {one.name: {"k": f"{one.name}-{self.weight}".ljust(TAG_BYTES_MAX - 2, "x")} for one in self.members}
+        for member in self.members:
             member.must("PUT", "/v2/tags", {"tags": wanted[member.name]})
-        until("these members see all tags", lambda: all(tags(member) == wanted for member in tagged))
+        until("all members see all tags", lambda: all(tags(member) == wanted for member in self.members))
         until("all have the same records", lambda: all(m.get("/v2/agreement")["share"] == 1 for m in self.members))
         until("all views are equal", lambda: len({m.get("/v2/view")["fingerprint"] for m in self.members}) == 1)
         if [generations(member) for member in self.members] != before:
@@ -241,7 +236,7 @@ def has_import(member: Member) -> bool:
     return member.ask("GET", "/v2/services/web?dc=us")[0] == 200
 
 
-def pass_on_tags(commit: str, released: Path) -> None:
+def pass_on_tags(released: Path) -> None:
     """The owner of a tag is stopped before another member joins, so only the released member can tell the tag."""
     old = Member(released, 0, "old", "").ready()
     owner = Member(TODAY, 1, "owner", f"--join {old.gossip} --tags role=replica").ready()
@@ -250,17 +245,17 @@ def pass_on_tags(commit: str, released: Path) -> None:
     owner.process.send_signal(signal.SIGSTOP)
     late = Member(TODAY, 2, "late", f"--join {old.gossip}").ready()
     until("the tag has crossed the released member", lambda: tags(late) == {"owner": {"role": "primary"}})
-    if commit != BEFORE_TAGS_AND_IMPORTS and tags(old) != tags(late):
+    if tags(old) != tags(late):
         sys.exit(f"FAILED: the released member shows the tags {tags(old)}")
     owner.process.send_signal(signal.SIGCONT)
     owner.stop()
     until("the released member reads a leave message with tags", lambda: "owner" not in generations(old))
     late.stop()
     old.stop()
-    print(f"{commit}: a tag has crossed a member of the release", flush=True)
+    print("a tag has crossed a member of the release", flush=True)
 
 
-def pass_on_imports(commit: str, released: Path) -> None:
+def pass_on_imports(released: Path) -> None:
     """The gateway is stopped before another member joins, so only the released member can pass the import on."""
     abroad = start_abroad(TODAY)
     old = Member(released, 0, "old", "").ready()
@@ -272,19 +267,18 @@ def pass_on_imports(commit: str, released: Path) -> None:
     until("the import has crossed the released member", lambda: has_import(late))
     if old.get("/v2/view")["instances"] or old.get("/v1/catalog/services"):
         sys.exit("FAILED: the released member shows an import among the instances of its own region")
-    if commit != BEFORE_TAGS_AND_IMPORTS:
-        until("the released member shows the import", lambda: has_import(old))
+    until("the released member shows the import", lambda: has_import(old))
     gateway.process.send_signal(signal.SIGCONT)
     for member in (gateway, late, old, abroad):
         member.stop()
-    print(f"{commit}: an import has crossed a member of the release", flush=True)
+    print("an import has crossed a member of the release", flush=True)
 
 
-def link_regions(commit: str, released: Path) -> None:
+def link_regions(released: Path) -> None:
     """Each version imports a region of the other, and follows its changes."""
     for exporter, importer in [(released, TODAY), (TODAY, released)]:
         link_region(start_abroad(exporter), importer)
-    print(f"{commit}: each version has imported a region of the other", flush=True)
+    print("each version has imported a region of the other", flush=True)
 
 
 def link_region(abroad: Member, importer: Path) -> None:
@@ -296,48 +290,42 @@ def link_region(abroad: Member, importer: Path) -> None:
     abroad.stop()
 
 
-def upgrade_and_roll_back(commit: str, released: Path, kind: type[Cluster]) -> None:
-    cluster = kind(commit, released)
+def upgrade_and_roll_back(released: Path, kind: type[Cluster]) -> None:
+    cluster = kind(released)
     cluster.change_everywhere()
     for step, program in [("upgrade", TODAY), ("rollback", released)]:
         for number in range(MEMBERS):
             cluster.restart(number, program)
-            print(f"{commit}: {step} of m{number}, with {cluster.kind}", flush=True)
+            print(f"{step} of m{number}, with {cluster.kind}", flush=True)
             if number + 1 == MEMBERS // 2:
                 count = MESSAGES[cluster.kind] if step == "upgrade" else MESSAGES[Cluster.kind]
-                exchange_messages(commit, cluster.members, count)
+                exchange_messages(cluster.members, count)
                 cluster.change_everywhere()
-                print(f"{commit}: {count} messages in the mixed cluster", flush=True)
+                print(f"{count} messages in the mixed cluster", flush=True)
                 for one, other in permutations([0, MEMBERS - 1]):
                     cluster.crash(one)
                     cluster.change_secrets(cluster.members[one], cluster.members[other])
                     cluster.change_everywhere()
-                print(f"{commit}: a crash and new {cluster.kind} at a member of each version", flush=True)
+                print(f"a crash and new {cluster.kind} at a member of each version", flush=True)
     for member in cluster.members:
         member.stop()
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    commits = [commit for commit in releases() if commit != FIRST_RELEASE]
-    parser.add_argument("--release", choices=commits, help="only this release")
-    parser.add_argument("--only-moves", action="store_true", help="only the clients that move")
-    options = parser.parse_args()
-    programs = {commit: program_of(commit) for commit in commits if options.release in (None, commit)}
+    parser.add_argument("--only", choices=["keys", "identities", "moves"], help="only this part")
+    only = parser.parse_args().only
+    released = program_of(last_release())
     isolate()
-    failed = []
-    for commit, program in programs.items():
-        if not options.only_moves:
-            upgrade_and_roll_back(commit, program, Cluster)
-            if commit not in BEFORE_IDENTITIES:
-                upgrade_and_roll_back(commit, program, IdentityCluster)
-            crash_beside_release(commit, program)
-            pass_on_tags(commit, program)
-            pass_on_imports(commit, program)
-            if commit != BEFORE_TAGS_AND_IMPORTS:
-                link_regions(commit, program)
-        failed += move_clients(commit, program)
-    if failed:
+    if only in (None, "keys"):
+        upgrade_and_roll_back(released, Cluster)
+        crash_beside_release(released)
+        pass_on_tags(released)
+        pass_on_imports(released)
+        link_regions(released)
+    if only in (None, "identities"):
+        upgrade_and_roll_back(released, IdentityCluster)
+    if only in (None, "moves") and (failed := move_clients(released)):
         sys.exit(f"FAILED: {len(failed)} checks with clients that move")
     print("the mixed cluster passed")
 

@@ -16,39 +16,31 @@ from harness.waiting import until
 from members import TODAY, Member
 from moving_clients import Client
 
-# 0.1.1 takes no requests of other members, and keeps a replaced copy until its lease ends.
-BEFORE_REQUESTS = "f32790b"
-KINDS_BEFORE_REQUESTS: list[type[Client]] = [clients.LeasedKey, clients.RevokedKey, clients.Eureka]
-# The catalog is missing, because 0.1.2 makes a second entry at a second agent.
 MOVING_KINDS: list[type[Client]] = [
     *(clients.Key, clients.LeasedKey, clients.Eureka, clients.Node),
-    *(clients.Nacos, clients.PersistentNacos, clients.GrpcNacos),
+    *(clients.Nacos, clients.PersistentNacos, clients.GrpcNacos, clients.Catalog),
 ]
-ALL_KINDS: list[type[Client]] = [*MOVING_KINDS, clients.RevokedKey, clients.ClosedNode, clients.Catalog]
+ALL_KINDS: list[type[Client]] = [*MOVING_KINDS, clients.RevokedKey, clients.ClosedNode]
 # The long TTL outlasts each wait, so the end of a lease cannot pass for a removal.
-SHORT_TTL_S, WAIT_S, LONG_TTL_S = 4, 10, 120
-# 0.1.2 withdraws a replaced copy within 250 ms. Until then, a request may reach that copy.
+WAIT_S, LONG_TTL_S = 10, 120
+# Views that agree must still do so after this time.
 STEADY_S = 0.4
 # An address of the namespace that is not of loopback, where the end of a connection would count as a crash.
 CLIENTS_IP = "10.9.0.1"
 
 
-def move_clients(commit: str, released: Path) -> list[str]:
-    """Runs all checks that the release supports, and returns the names of those that failed."""
+def move_clients(released: Path) -> list[str]:
+    """Runs all checks, and returns the names of those that failed."""
     subprocess.run(["ip", "addr", "replace", CLIENTS_IP, "dev", "lo"], check=True)
     with socket.create_server(("127.0.0.1", clients.CHECKED_PORT), backlog=4096):
-        cluster = MixedCluster(commit, released)
-        if commit == BEFORE_REQUESTS:
-            cluster.in_both_directions(move_until_lease_ends, KINDS_BEFORE_REQUESTS, SHORT_TTL_S)
-            cluster.in_both_directions(remove_or_refuse, KINDS_BEFORE_REQUESTS, SHORT_TTL_S)
-        else:
-            cluster.in_both_directions(later_value_wins, MOVING_KINDS)
-            cluster.in_both_directions(remove_anywhere, ALL_KINDS)
-            cluster.in_both_directions(changes_move_along, MOVING_KINDS)
-            cluster.in_both_directions(override_moves_along, [clients.Eureka])
-            cluster.in_both_directions(watcher_moves, [clients.Key])
-            remove_while_holder_is_stopped(cluster)
-            roll_back_data(cluster)
+        cluster = MixedCluster(released)
+        cluster.in_both_directions(later_value_wins, MOVING_KINDS)
+        cluster.in_both_directions(remove_anywhere, ALL_KINDS)
+        cluster.in_both_directions(changes_move_along, MOVING_KINDS)
+        cluster.in_both_directions(override_moves_along, [clients.Eureka])
+        cluster.in_both_directions(watcher_moves, [clients.Key])
+        remove_while_holder_is_stopped(cluster)
+        roll_back_data(cluster)
         cluster.stop_all()
     return cluster.failed
 
@@ -62,8 +54,8 @@ class Listed(NamedTuple):
 class MixedCluster:
     """Two agents of each version. Clients use one of each, and the other two only listen."""
 
-    def __init__(self, commit: str, released: Path) -> None:
-        self.commit, self.released = commit, released
+    def __init__(self, released: Path) -> None:
+        self.released = released
         self.failed: list[str] = []
         self.running: dict[Endpoint, Member] = {}
         agents = [Endpoint(name, CLIENTS_IP, n) for n, name in enumerate(["old", "new", "other-old", "other-new"])]
@@ -73,9 +65,8 @@ class MixedCluster:
 
     def start(self, agent: Endpoint, program: Path) -> None:
         number = agent.port_offset
-        options = f"--insecure --etcd --eureka --data-dir {self.commit}-{agent}"
-        if self.commit != BEFORE_REQUESTS:
-            options += f" --zookeeper {agent.ip}:{ZOOKEEPER_PORT + number} --nacos {agent.ip}:{NACOS_PORT + number}"
+        options = f"--insecure --etcd --eureka --data-dir {agent}"
+        options += f" --zookeeper {agent.ip}:{ZOOKEEPER_PORT + number} --nacos {agent.ip}:{NACOS_PORT + number}"
         options += "".join(f" --join {member.gossip}" for member in self.running.values())
         self.running[agent] = Member(program, number, agent.name, options, agent.ip).ready()
         self._wait_for_members()
@@ -88,11 +79,11 @@ class MixedCluster:
         for agent in list(self.running):
             self.stop(agent)
 
-    def in_both_directions(self, check: "Check", kinds: list[type[Client]], ttl_s: int = LONG_TTL_S) -> None:
+    def in_both_directions(self, check: "Check", kinds: list[type[Client]]) -> None:
         for kind, (first, second) in itertools.product(kinds, itertools.permutations([self.old, self.new])):
             with self.checking(f"{check.__name__}, {kind.__name__}, from {first} to {second}"):
-                check(self, kind(ttl_s), first, second)
-        print(f"{self.commit}: ran {check.__name__}", flush=True)
+                check(self, kind(LONG_TTL_S), first, second)
+        print(f"ran {check.__name__}", flush=True)
 
     @contextlib.contextmanager
     def checking(self, name: str) -> Iterator[None]:
@@ -100,15 +91,13 @@ class MixedCluster:
         try:
             yield
         except (AssertionError, Failed, TimeoutError) as error:
-            print(f"{self.commit}: FAILED: {name}: {error}", flush=True)
+            print(f"FAILED: {name}: {error}", flush=True)
             self.failed.append(name)
 
-    def expect(self, after: str, client: Client, *wanted: Listed, renews_at: Endpoint | None = None) -> None:
+    def expect(self, after: str, client: Client, *wanted: Listed) -> None:
         """Waits until all views have exactly these instances of the client, and checks that this lasts."""
 
         def agree() -> bool:
-            if renews_at:
-                client.renew(renews_at)
             views = {agent.name: listed(agent, client) for agent in self.running}
             assert all(view == list(wanted) for view in views.values()), f"after {after}, the views are {views}"
             return True
@@ -209,32 +198,6 @@ def watcher_moves(cluster: MixedCluster, client: Client, first: Endpoint, second
     client.remove(first)
 
 
-def move_until_lease_ends(cluster: MixedCluster, client: Client, first: Endpoint, second: Endpoint) -> None:
-    """0.1.1 refuses a put for a key of another agent, so a renewal moves the key first."""
-    client.register(first)
-    cluster.expect("the registration", client, Listed(1), renews_at=first)
-    client.renew(second)
-    client.register(second)
-    cluster.expect("the move", client, Listed(2), renews_at=second)
-    client.remove(second)
-    cluster.expect("the removal", client)
-
-
-def remove_or_refuse(cluster: MixedCluster, client: Client, first: Endpoint, second: Endpoint) -> None:
-    """A removal that today's agent acknowledges holds there at once. 0.1.1 may list its copy until the lease ends."""
-    client.register(first)
-    cluster.expect("the registration", client, Listed(1), renews_at=first)
-    try:
-        client.remove(second)
-    except Failed:
-        cluster.expect("a refused removal", client, Listed(1), renews_at=first)
-        client.remove(first)
-    else:
-        if second is cluster.new:
-            until("the instance is gone before its lease ends", lambda: not listed(second, client), SHORT_TTL_S / 2)
-    cluster.expect("the removal", client)
-
-
 def remove_while_holder_is_stopped(cluster: MixedCluster) -> None:
     # ZooKeeper refuses the deletion of a node that is not listed.
     held = [kind(LONG_TTL_S) for kind in ALL_KINDS if kind is not clients.Node]
@@ -252,7 +215,7 @@ def remove_while_holder_is_stopped(cluster: MixedCluster) -> None:
     for client in removed:
         with cluster.checking(f"{client.service} was removed while its holder was stopped"):
             cluster.expect("the holder's return", client)
-    print(f"{cluster.commit}: ran remove_while_holder_is_stopped", flush=True)
+    print("ran remove_while_holder_is_stopped", flush=True)
 
 
 def roll_back_data(cluster: MixedCluster) -> None:
@@ -274,7 +237,7 @@ def roll_back_data(cluster: MixedCluster) -> None:
                     agent.set_weight(client.id, 3)
                     agent.set_maintenance(client.id, False)
                     wanted[client] = [Listed(1, 3)]
-    print(f"{cluster.commit}: ran roll_back_data", flush=True)
+    print("ran roll_back_data", flush=True)
 
 
 def fill(agent: Endpoint) -> dict[Client, list[Listed]]:

@@ -40,6 +40,9 @@ pub(crate) struct Release {
     pub(crate) plan: Value,
 }
 
+/// The names that the user docs of the last release show, in `tests/releases`.
+const NAMES: &str = "documented/names.txt";
+
 impl Release {
     /// Every release in `tests/releases` of the repository at `root`.
     pub(crate) fn all(root: &Path) -> Vec<Self> {
@@ -52,6 +55,14 @@ impl Release {
         let all: Vec<_> = entries(&root.join("tests/releases")).into_iter().filter(is_release).map(release).collect();
         assert!(all.len() >= 2, "the releases are not where this test looks");
         all
+    }
+
+    /// The newest release: the one that is being frozen, or else the last one in `checksums.txt`.
+    pub(crate) fn last(root: &Path) -> Self {
+        let listed = fs::read_to_string(root.join("tests/releases/checksums.txt")).expect("it is there");
+        let last_listed = listed.lines().last().and_then(|line| line.split(' ').next()).expect("it has a release");
+        let commit = std::env::var(FREEZE).unwrap_or(last_listed.to_owned());
+        Self::all(root).into_iter().find(|release| release.commit == commit).expect("it has a folder")
     }
 
     /// Runs `check` for all releases side by side. A panic names the release, as its thread.
@@ -91,25 +102,33 @@ impl Release {
         self.plan[list].as_array().expect("a list").iter().map(|text| text.as_str().expect("text"))
     }
 
-    /// The facts of a list that `program` must show. Lines that begin with `#` cannot be restored.
-    pub(crate) fn frozen(&self, list: &str, program: Program) -> Facts {
-        let text = fs::read_to_string(self.dir.join(list)).expect("the release has this list");
-        text.lines().filter(|line| !line.starts_with('#') && Program::of(line) == program).map(str::to_owned).collect()
+    /// Fails if a fact about the stored data is not among those `found`.
+    #[track_caller]
+    pub(crate) fn require_data(&self, program: Program, found: &Facts) {
+        self.require(&self.dir.join("data.txt"), program, found);
     }
 
-    /// Fails if a fact of a list is not among those `found`. Further facts never fail.
+    /// Fails if a documented name is not among those `found`.
     #[track_caller]
-    pub(crate) fn require(&self, list: &str, program: Program, found: &Facts) {
+    pub(crate) fn require_names(&self, program: Program, found: &Facts) {
+        self.require(&self.dir.with_file_name(NAMES), program, found);
+    }
+
+    /// Compares the lines of `list` that `program` must show. Those that begin with `#` cannot be restored.
+    #[track_caller]
+    fn require(&self, list: &Path, program: Program, found: &Facts) {
         if self.is_being_frozen() {
-            let mut file = fs::OpenOptions::new().append(true).open(self.dir.join(list)).expect("it is there");
+            let mut file = fs::OpenOptions::new().create(true).append(true).open(list).expect("it can be written");
             return found.iter().for_each(|fact| writeln!(file, "{fact}").expect("it is written"));
         }
-        let frozen = self.frozen(list, program);
-        assert!(!frozen.is_empty(), "{}/{list} is empty", self.commit);
+        let text = fs::read_to_string(list).expect("the release has this list");
+        let is_required = |line: &&str| !line.starts_with('#') && Program::of(line) == program;
+        let frozen: Facts = text.lines().filter(is_required).map(str::to_owned).collect();
+        assert!(!frozen.is_empty(), "{list:?} is empty");
         let lost: String = frozen.difference(found).map(|fact| format!("\n  {fact}")).collect();
         assert!(
             lost.is_empty(),
-            "users of {} rely on these lines of its {list}, which no longer hold:{lost}",
+            "users of {} rely on these lines of {list:?}, which no longer hold:{lost}",
             self.commit
         );
     }

@@ -8,8 +8,9 @@ use crate::support::files::{files, none};
 #[path = "../../crates/core/build.rs"]
 mod core_build_script;
 
-/// The files that may embed Markdown. The first prints its page, and the others are compiled only by rustdoc.
-const EMBED_PAGES: [&str; 3] = ["src/main.rs", "crates/tidings/src/guide.rs", "crates/tidings/src/select/shard/mod.rs"];
+/// The files that may embed Markdown. Only rustdoc compiles these parts.
+const EMBED_PAGES: [&str; 3] =
+    ["crates/tidings/src/guide.rs", "crates/tidings/src/lib.rs", "crates/tidings/src/select/shard/mod.rs"];
 
 #[test]
 fn tests_read_pages_when_they_run() {

@@ -15,7 +15,7 @@ use crate::support::process::{LINES_MAX, Process, node, output, tidings};
 use crate::support::request::request;
 use serde_json::Value;
 
-/// The environment variable that makes this test add new names to the list. No name is ever removed.
+/// The environment variable that makes this test write the list.
 const UPDATE: &str = "UPDATE_PUBLIC_NAMES";
 
 /// The control commands that the agent gets. Each answer is one line of JSON. The last command ends the agent.
@@ -59,26 +59,22 @@ fn public_names_are_those_of_the_list() {
 fn compare(now: &Names) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/public-names.txt");
     let list = std::fs::read_to_string(&path).expect("the list is there");
-    let mut listed = sections(&list);
-    let gone: String = parts(&listed).difference(&parts(now)).map(|name| format!("\n  {name}")).collect();
-    assert!(gone.is_empty(), "users depend on these names of tests/public-names.txt, so they must stay:{gone}");
-    let new: String = parts(now).difference(&parts(&listed)).map(|name| format!("\n  {name}")).collect();
-    if new.is_empty() {
+    let listed = sections(&list);
+    let gone: String = parts(&listed).difference(&parts(now)).map(|name| format!("\n- {name}")).collect();
+    let new: String = parts(now).difference(&parts(&listed)).map(|name| format!("\n+ {name}")).collect();
+    if gone.is_empty() && new.is_empty() {
         return;
     }
     assert!(
         std::env::var_os(UPDATE).is_some(),
-        "these names are new:{new}\n\nOnce released, they must stay. Add them to tests/public-names.txt:\n  \
+        "these names have changed:{gone}{new}\n\nIf that is meant, write tests/public-names.txt again:\n  \
          {UPDATE}=1 cargo test --test repository public_names"
     );
-    for (title, names) in now {
-        listed.entry(title).or_default().extend(names.iter().cloned());
-    }
     let section = |(title, names): (&&str, &BTreeSet<String>)| {
         let lines: String = names.iter().map(|name| format!("{name}\n")).collect();
         format!("# {title}\n{lines}")
     };
-    std::fs::write(&path, listed.iter().map(section).collect::<Vec<_>>().join("\n")).expect("it can be written");
+    std::fs::write(&path, now.iter().map(section).collect::<Vec<_>>().join("\n")).expect("it can be written");
 }
 
 fn sections(list: &str) -> Names<'_> {

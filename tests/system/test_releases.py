@@ -1,50 +1,43 @@
 """Runs today's agent beside those of earlier releases. tests/releases/README.md describes the scripts."""
 
 import pytest
-from harness.builds import FIRST_RELEASE, program_of, releases
-from harness.commands import run, script
+from harness.builds import TOO_OLD_RELEASE, last_release, program_of
+from harness.commands import script
 
 step = pytest.mark.step
 
 
-def with_release(*commits):
-    return pytest.mark.parametrize("release", commits, indirect=True)
-
-
-@step("mixed-releases")
-@with_release(*(commit for commit in releases() if commit != FIRST_RELEASE))
-def test_a_mixed_cluster(release, tidings):
-    script("tests/releases/mixed.py", "--release", release.parent.name, TIDINGS=tidings)
-
-
-@step("identities-upgrade")
-@with_release("d5a7355")
-def test_a_cluster_turns_identities_on(release, tidings):
-    script("tests/releases/identities.py", TIDINGS=tidings)
-
-
-@step("rules-upgrade")
-@with_release("d28bbb6")
-def test_a_cluster_with_identities_is_upgraded(release, tidings):
-    script("tests/releases/identities.py", "0.1.3", TIDINGS=tidings)
-
-
-@step("first-release")
-@with_release(FIRST_RELEASE)
-def test_the_first_release_is_upgraded(release, tidings):
-    script("tests/releases/first_release.py", TIDINGS=tidings)
+@pytest.fixture(scope="module")
+def last_agent():
+    return program_of(last_release())
 
 
 @pytest.fixture(scope="module")
-def all_releases():
-    return [program_of(commit) for commit in releases()]
+def too_old_agent():
+    return program_of(TOO_OLD_RELEASE)
+
+
+@step("mixed-releases")
+@pytest.mark.parametrize("part", ["keys", "identities", "moves"])
+def test_a_mixed_cluster(part, last_agent, tidings):
+    script("tests/releases/mixed.py", "--only", part, TIDINGS=tidings)
+
+
+@step("identities-upgrade")
+def test_a_cluster_turns_identities_on(last_agent, tidings):
+    script("tests/releases/identities.py", TIDINGS=tidings)
+
+
+@step("too-old")
+def test_a_member_that_is_too_old_is_refused(too_old_agent, last_agent, tidings):
+    script("tests/releases/too_old.py", TIDINGS=tidings)
+
+
+@step("first-release")
+def test_the_first_release_is_upgraded(tidings):
+    script("tests/releases/first_release.py", TIDINGS=tidings)
 
 
 @step("resolver-upgrade")
-def test_resolvers_follow_an_upgrade(all_releases, tidings):
+def test_resolvers_follow_an_upgrade(last_agent, tidings):
     script("tests/system/clients/resolver_upgrade.py", tidings)
-
-
-@step("released-programs")
-def test_the_programs_of_each_release_compile():
-    run("tests/releases/examples.sh")

@@ -1,4 +1,4 @@
-//! The scenarios, results, recordings and names of every release still work in the simulator.
+//! The scenarios, results and recordings of every release, and the names of the last one, work in the simulator.
 #![cfg(unix)]
 
 #[path = "../../../tests/releases/command_line.rs"]
@@ -41,23 +41,22 @@ fn what_each_release_stored_opens() {
         if matches!(replayed.code, Some(0 | 1)) && is_whole && replayed.text.contains("alpha") {
             found.insert("recordings: member.rec".to_owned());
         }
-        release.require("data.txt", Program::Simulator, &found);
+        release.require_data(Program::Simulator, &found);
     });
 }
 
 #[test]
-fn the_names_of_each_release_still_work() {
-    Release::check_each(root(), |release| {
-        let copy = release.copy();
-        let sim = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings-sim")), dir: copy.path() };
-        let mut found = sim.names("tidings-sim", &release.frozen("surface.txt", Program::Simulator));
-        let calls = release.planned("calls").filter(|line| Program::of(line) == Program::Simulator);
-        found.extend(calls.filter(|line| sim.run(line).code == Some(0)).map(|line| format!("calls: {line}")));
+fn the_names_of_the_last_release_still_work() {
+    let release = Release::last(root());
+    let copy = release.copy();
+    let sim = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings-sim")), dir: copy.path() };
+    let mut found = sim.names("tidings-sim");
+    let calls = release.planned("calls").filter(|line| Program::of(line) == Program::Simulator);
+    found.extend(calls.filter(|line| sim.run(line).code == Some(0)).map(|line| format!("calls: {line}")));
 
-        sim.run("tidings-sim run scenarios/plain.toml --result result.json");
-        let result = fs::read(copy.path().join("result.json")).expect("the result is written");
-        let result: Value = serde_json::from_slice(&result).expect("JSON");
-        found.extend(result["figures"].as_object().expect("an object").keys().map(|name| format!("simulator: {name}")));
-        release.require("surface.txt", Program::Simulator, &found);
-    });
+    sim.run("tidings-sim run scenarios/plain.toml --result result.json");
+    let result = fs::read(copy.path().join("result.json")).expect("the result is written");
+    let result: Value = serde_json::from_slice(&result).expect("JSON");
+    found.extend(result["figures"].as_object().expect("an object").keys().map(|name| format!("simulator: {name}")));
+    release.require_names(Program::Simulator, &found);
 }

@@ -154,7 +154,7 @@ impl KnownNames {
             flags_of_benchmarks: benchmarks.flat_map(|file| captures(r#""(--[a-z0-9-]+)""#, &file.text)).collect(),
             features: ["Cargo.toml", "crates/core/Cargo.toml", "crates/tidings/Cargo.toml", "benches/Cargo.toml"]
                 .into_iter()
-                .flat_map(current_features)
+                .flat_map(features)
                 .collect(),
             sources: SOURCE_ENDINGS.iter().flat_map(|ending| files("", ending)).map(|file| file.name).collect(),
         }
@@ -213,7 +213,7 @@ impl KnownNames {
     }
 
     fn check_feature(&self, name: &str) -> Result<(), String> {
-        self.features.contains(name).then_some(()).ok_or_else(|| format!("the feature {name} is unknown or deprecated"))
+        self.features.contains(name).then_some(()).ok_or_else(|| format!("the feature {name} is unknown"))
     }
 
     fn check_path(&self, page: &str, word: &str) -> Result<(), String> {
@@ -245,11 +245,11 @@ fn check_scenario(arguments: &[&str]) -> Result<(), String> {
     }
 }
 
-/// The features of a package, without those that it keeps only for programs of an earlier release.
-fn current_features(manifest: &str) -> BTreeSet<String> {
+/// The features of a package.
+fn features(manifest: &str) -> BTreeSet<String> {
     let text = fs::read_to_string(root().join(manifest)).expect("it is there");
     let (_, rest) = text.split_once("\n[features]\n").expect("it has features");
-    let end = ["\n[", "\n# Deprecated"].iter().filter_map(|end| rest.find(end)).min().unwrap_or(rest.len());
+    let end = rest.find("\n[").unwrap_or(rest.len());
     captures(r"(?m)^([a-z-]+) = ", &rest[..end])
 }
 

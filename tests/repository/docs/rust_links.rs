@@ -41,10 +41,7 @@ fn every_reference_to_a_rust_name_leads_to_its_source() {
     let (text, _) = guide.text.split_once(MARK).expect("the definitions follow this mark");
     let link = Regex::new(r"\[`([\w:]+)`\][^(]").expect("it is valid");
     let names: BTreeSet<&str> = link.captures_iter(text).filter_map(|found| Some(found.get(1)?.as_str())).collect();
-    let sources = ["crates/tidings/src", "crates/core/src"].iter().flat_map(|dir| files(dir, ".rs"));
-    let mut sources: Vec<File> = sources.filter(|file| !file.name.contains("/compat/")).collect();
-    // These types have the names of the async ones, which a name without a module means.
-    sources.sort_by_key(|file| file.name.contains("/blocking/"));
+    let sources = library_sources();
     let to_source = |name: &&str| {
         let source = source_of(name, &sources).unwrap_or_else(|| panic!("no source file defines {name}"));
         format!("[`{name}`]: ../../{}\n", source.name)
@@ -52,6 +49,23 @@ fn every_reference_to_a_rust_name_leads_to_its_source() {
     keep(&root().join(&guide.name), &format!("{text}{MARK}\n{}", names.iter().map(to_source).collect::<String>()));
     let to_items: String = names.iter().map(|name| format!("[`{name}`]: {name}\n")).collect();
     keep(&root().join("crates/tidings/src/guide_links.txt"), &to_items);
+}
+
+/// The doctests import the types of this list, but no code can name a generic method without calling it.
+#[test]
+fn the_rust_names_that_the_last_release_documents_exist() {
+    let names = std::fs::read_to_string(root().join("tests/releases/documented/rust-names.txt")).expect("it is there");
+    let sources = library_sources();
+    let gone: Vec<&str> = names.lines().filter(|name| source_of(name, &sources).is_none()).collect();
+    assert!(gone.is_empty(), "programs for the last release use these names: {gone:?}");
+}
+
+fn library_sources() -> Vec<File> {
+    let mut sources: Vec<File> =
+        ["crates/tidings/src", "crates/core/src"].iter().flat_map(|dir| files(dir, ".rs")).collect();
+    // These types have the names of the async ones, which a name without a module means.
+    sources.sort_by_key(|file| file.name.contains("/blocking/"));
+    sources
 }
 
 fn guide() -> File {

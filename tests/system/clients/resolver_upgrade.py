@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""etcd's gRPC resolver for Go goes on watching when today's program replaces the agents of a release.
+"""etcd's gRPC resolver for Go goes on watching when today's program replaces the agents of the last release.
 
-    tests/system/clients/resolver_upgrade.py TIDINGS [COMMIT ...]
+    tests/system/clients/resolver_upgrade.py TIDINGS
 
-By default it tests each release that has etcd's API. The resolver never watches again after "compacted", so a
-revision of the release must still be good for a watch. Builds the releases from the history. Needs root and Go.
+The resolver never watches again after "compacted", so a revision of the release must still be good for a watch. Builds
+the release from the history. Needs root and Go.
 """
 
 import os
@@ -19,7 +19,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1]))
 
 from harness import etcd
 from harness.agents import HTTP_PORT, Process
-from harness.builds import program_of, releases
+from harness.builds import last_release, program_of
 from harness.hosts import ISOLATED, shell
 from harness.machine import Machine, agent_at
 from harness.packages import INSTALL_S, INSTALLED, from_debian
@@ -31,16 +31,13 @@ SOURCES = Path(__file__).resolve().parents[1] / "applications/go/etcd"
 OWNER, OTHER = 0, 1
 # The consumers call 20 times a second, each provider in turn.
 LAST_CALLS = 20
-# 0.1.1 has no planned restart, so SIGUSR2 would kill it before it has saved its view.
-STOPS_WITH_SIGTERM = "f32790b"
 
 
 class Upgrade:
     """Two agents of a release, with providers and consumers."""
 
-    def __init__(self, machine: Machine, commit: str) -> None:
-        self.machine, release = machine, program_of(commit)
-        self.stop_signal = signal.SIGTERM if commit == STOPS_WITH_SIGTERM else signal.SIGUSR2
+    def __init__(self, machine: Machine, release: Path) -> None:
+        self.machine = machine
         self.agents = [machine.start_agent(number, "--etcd", program=str(release)) for number in (OWNER, OTHER)]
         self.consumers: list[Process] = []
         self.ports: list[int] = []
@@ -71,7 +68,7 @@ class Upgrade:
 
     def replace(self, agent: int) -> None:
         """A key is deleted while the agent without the providers is down."""
-        self.agents[agent].stop(self.stop_signal)
+        self.agents[agent].stop(signal.SIGUSR2)
         assert self.agents[agent].returncode == 0
         if agent == OTHER:
             self.delete_oldest_key()
@@ -90,13 +87,13 @@ def last_called(consumer: Process, since_ms: float) -> list[int] | None:
     return sorted({int(words[3]) for words in calls}) if len(calls) == LAST_CALLS else None
 
 
-def upgrade_from(commit: str) -> None:
+def upgrade_from(release: Path) -> None:
     with Machine(sys.argv[1]) as machine:
         # A provider registers the address of its host's name.
         (machine.folder / "hosts").write_text(f"127.0.0.1 localhost {socket.gethostname()}\n")
         shell(f"mount --bind {machine.folder}/hosts /etc/hosts")
         machine.callback(shell, "umount --lazy /etc/hosts")
-        upgrade = Upgrade(machine, commit)
+        upgrade = Upgrade(machine, release)
         upgrade.add_provider()
         upgrade.add_provider()
         # The first consumers resume from the revision of an event, and the others from that of a range.
@@ -108,20 +105,13 @@ def upgrade_from(commit: str) -> None:
         upgrade.replace(OWNER)
 
 
-def has_etcd_api(program: Path) -> bool:
-    return "--etcd" in subprocess.run([program, "node", "--help"], capture_output=True, text=True, check=True).stdout
-
-
 def main() -> None:
     if ISOLATED not in os.environ:
         from_debian("go", "golang-go")
         build = ["env", "CGO_ENABLED=0", "go", "build", "-o", str(APPLICATION)]
         subprocess.run(build, cwd=SOURCES, check=True, timeout=INSTALL_S)
-    commits = [commit for commit in sys.argv[2:] or releases() if has_etcd_api(program_of(commit))]
-    assert commits, "no release has etcd's API"
-    for commit in commits:
-        upgrade_from(commit)
-        print(f"{commit}: after the upgrade of each agent, all four resolvers see a new and a removed address")
+    upgrade_from(program_of(last_release()))
+    print("after the upgrade of each agent, all four resolvers see a new and a removed address")
 
 
 if __name__ == "__main__":

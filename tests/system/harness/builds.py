@@ -10,7 +10,8 @@ from pathlib import Path
 
 from harness.packages import INSTALLED, ROOT, TARGET, only_installer
 
-FIRST_RELEASE = "948440e"
+# 0.1.4, the newest release that today's members refuse.
+TOO_OLD_RELEASE = "bd0cbe0"
 # The target directory that all releases share.
 RELEASES_TARGET = TARGET / "releases/target"
 BUILD_S = 3600
@@ -22,8 +23,6 @@ UNOPTIMISED = [
     '--config=profile.dev.package."*".opt-level=0',
     "--config=profile.dev.package.tidings-core.opt-level=0",
 ]
-# Only releases up to 0.1.5 have these settings themselves.
-OPTIMISED = [f"--config=profile.dev.package.{name}.opt-level=2" for name in ("tidings-core", "tidings-sim")]
 
 
 def cargo_build(*options: str | Path, cwd: Path = ROOT) -> None:
@@ -88,6 +87,10 @@ def releases() -> list[str]:
     return [line.split()[0] for line in (ROOT / "tests/releases/checksums.txt").read_text().splitlines()]
 
 
+def last_release() -> str:
+    return releases()[-1]
+
+
 @contextmanager
 def sources_of(commit: str) -> Iterator[Path]:
     """A temporary folder with the files of a commit."""
@@ -106,11 +109,12 @@ def programs_of(commit: str, *names: str) -> list[Path]:
             build = ["--locked", "--target-dir", str(RELEASES_TARGET)]
             for program in missing:
                 # The simulator is not a default member of the workspace.
-                options = ["--package", program.name, *OPTIMISED] if program.name == "tidings-sim" else UNOPTIMISED
+                options = ["--package", program.name, "--profile=sim"] if program.name == "tidings-sim" else UNOPTIMISED
                 cargo_build(*build, *options, f"--bin={program.name}", cwd=sources)
         for program in missing:
             program.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(RELEASES_TARGET / "debug" / program.name, program)
+            profile = "sim" if program.name == "tidings-sim" else "debug"
+            shutil.copy(RELEASES_TARGET / profile / program.name, program)
     return programs
 
 

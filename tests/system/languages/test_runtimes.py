@@ -1,4 +1,4 @@
-"""The packages on each supported version, under the usual process managers and tools, and with programs of 0.1.4."""
+"""The packages on each supported version, under the usual process managers, and with the last release's programs."""
 
 import os
 import shutil
@@ -182,15 +182,14 @@ def test_the_package_for_python_passes_its_tests(newest_python, machine, with_pa
     print(machine.run(*command, env=with_package | CALLS, seconds=SUITE_S))
 
 
-def test_the_tests_and_examples_of_the_first_release_run_unchanged(python, machine):
-    with builds.sources_of("bd0cbe0") as sources:
+@pytest.mark.step("released-programs")
+def test_the_tests_and_examples_of_the_last_release_run_unchanged(python, machine):
+    with builds.sources_of(builds.last_release()) as sources:
         for built in ["dist", "node_modules"]:
             (sources / "bindings/node" / built).symlink_to(NODE_PACKAGE / built)
         run_node_tests(machine, "node", sources / "bindings/node")
         tests = sources / "bindings/python/tests"
-        # One of them reads a line that its program does not flush.
-        unbuffered = {"PYTHONUNBUFFERED": "1"}
-        print(machine.run(python, "-m", "unittest", "discover", "-s", tests, env=unbuffered, seconds=SUITE_S))
+        print(machine.run(python, "-m", "unittest", "discover", "-s", tests, env=CALLS, seconds=SUITE_S))
 
 
 def test_the_workers_that_uwsgi_recycles_call_and_leave(servers, machine, with_package, agent):

@@ -7,7 +7,6 @@ or the session, for pytest sets those up first. It still runs for each test, and
 import contextlib
 import os
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from harness import builds, packages
@@ -42,12 +41,6 @@ def optimised_tidings() -> str:
 @pytest.fixture(scope="session")
 def simulator() -> str:
     return os.environ.get("TIDINGS_SIM") or builds.program("release", "tidings-sim", "tidings-sim")
-
-
-@pytest.fixture(scope="session")
-def release(request: pytest.FixtureRequest) -> Path:
-    """The agent of an earlier release. The test gives its commit as an indirect parameter."""
-    return builds.program_of(request.param)
 
 
 @pytest.fixture

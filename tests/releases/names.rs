@@ -1,8 +1,11 @@
-//! The names of a release still work: commands, flags, variables, routes, JSON keys, events, counters and metrics.
+//! The names that the docs of the last release show still work: commands, flags, variables, routes, JSON keys, events,
+//! counters and metrics.
 
 use std::io::Write as _;
 
 use serde_json::Value;
+#[allow(unused_imports, reason = "the docs show these paths of the agent's library")]
+use tidings_agent::{dns::DnsServer, http::server::HttpServer};
 
 use crate::agent::{Agent, leaves, lines_until, list, text};
 use crate::command_line::{CommandLine, captured};
@@ -21,32 +24,31 @@ const DEPEND_ON_TIMING: [&str; 4] =
     [".stalls.classes[]", ".members[].stall_figure_ms", ".member.stall_figure_ms", "--output json .outages[].reason"];
 
 #[test]
-fn the_names_of_each_release_still_work() {
-    Release::check_each(root(), |release| {
-        let copy = release.copy();
-        let tidings = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings")), dir: copy.path() };
-        let has_region = release.plan["members"]["abroad"].is_string();
-        let abroad = has_region.then(|| Agent::start(&tidings, &release, "abroad", ""));
-        let peer = abroad.as_ref().map(|abroad| format!("--peer us=http://{}", abroad.http)).unwrap_or_default();
-        let options = format!("--data-dir fresh --dns {ANY_PORT} {peer} {}", text(&release.plan["options"]));
-        let mut alpha = Agent::start(&tidings, &release, "alpha", &options);
-        let beta = Agent::start(&tidings, &release, "beta", &format!("--join {}", alpha.gossip));
-        alpha.wait_for("beta");
-        if has_region {
-            eventually("the region is imported", || alpha.get("/v2/sources")["sources"][0]["instances"] == 1);
-        }
+fn the_names_of_the_last_release_still_work() {
+    let release = Release::last(root());
+    let copy = release.copy();
+    let tidings = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings")), dir: copy.path() };
+    let has_region = release.plan["members"]["abroad"].is_string();
+    let abroad = has_region.then(|| Agent::start(&tidings, &release, "abroad", ""));
+    let peer = abroad.as_ref().map(|abroad| format!("--peer us=http://{}", abroad.http)).unwrap_or_default();
+    let options = format!("--data-dir fresh --dns {ANY_PORT} {peer} {}", text(&release.plan["options"]));
+    let mut alpha = Agent::start(&tidings, &release, "alpha", &options);
+    let beta = Agent::start(&tidings, &release, "beta", &format!("--join {}", alpha.gossip));
+    alpha.wait_for("beta");
+    if has_region {
+        eventually("the region is imported", || alpha.get("/v2/sources")["sources"][0]["instances"] == 1);
+    }
 
-        let mut found = tidings.names("tidings", &release.frozen("surface.txt", Program::Agent));
-        found.extend(routes(&release.plan, &alpha, &beta.gossip));
-        found.extend(metrics(&alpha));
-        found.extend(calls(&release.plan, &tidings, &alpha));
-        found.extend(control(&release, &mut alpha));
-        if !release.plan["identities"].is_null() {
-            found.extend(with_identity(&release, &tidings));
-        }
-        found.retain(|fact| !DEPEND_ON_TIMING.iter().any(|field| fact.contains(field)));
-        release.require("surface.txt", Program::Agent, &found);
-    });
+    let mut found = tidings.names("tidings");
+    found.extend(routes(&release.plan, &alpha, &beta.gossip));
+    found.extend(metrics(&alpha));
+    found.extend(calls(&release.plan, &tidings, &alpha));
+    found.extend(control(&release, &mut alpha));
+    if !release.plan["identities"].is_null() {
+        found.extend(with_identity(&release, &tidings));
+    }
+    found.retain(|fact| !DEPEND_ON_TIMING.iter().any(|field| fact.contains(field)));
+    release.require_names(Program::Agent, &found);
 }
 
 /// The names that only an agent with an identity has. Its authority is new, because the frozen one is for another

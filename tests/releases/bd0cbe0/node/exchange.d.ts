@@ -1,5 +1,0 @@
-import type { Data } from "./types.js";
-export interface CallOptions {
-    idempotent?: boolean;
-    key?: Data;
-}
