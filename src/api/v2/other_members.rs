@@ -48,11 +48,6 @@ pub(super) async fn change_instance(
         Some(copy) => http.services.change_shared(copy, change.clone(), http.asker()).await?,
         None => http.services.change_at(owner, &id, change.clone(), http.asker()).await?,
     };
-    if is_skipped_in_part(&change, &changed.record) {
-        let text =
-            format!("{name} is older than 0.1.4, and cannot change tags or remove metadata; all else is changed");
-        return Err(ErrorResponse::new(StatusCode::CONFLICT, text));
-    }
     let done = match (copy.is_some_and(Replica::has_departed), changed.is_withdrawn) {
         (true, true) => format!("instance {:?} of a stopped agent is withdrawn", id.as_str()),
         (true, false) => format!("instance {:?} of a stopped agent has this change when it returns", id.as_str()),
@@ -73,13 +68,6 @@ pub(super) async fn change_instance(
 
 fn stays_in_maintenance(change: &InstanceChange, record: &Instance) -> bool {
     *change == FieldChange::Maintenance(None).into() && matches!(record.status, InstanceStatus::Maintenance(_))
-}
-
-/// An owner skips the parts of an edit that its release does not know.
-fn is_skipped_in_part(change: &InstanceChange, record: &Instance) -> bool {
-    let InstanceChange::Edit(edit) = change else { return false };
-    edit.tags.as_ref().is_some_and(|tags| *tags != record.tags)
-        || edit.removed_meta.iter().any(|key| record.meta.contains_key(key))
 }
 
 /// The counters of the member that the query names, or else of this agent.
