@@ -36,7 +36,7 @@ fn a_wildcard_is_the_address_of_the_member_also_after_its_data_directory_has_mov
                 assert!(status < 300, "{path}: {answer}");
             }
             let saved = std::fs::read_to_string(dir.path().join("services.jsonl")).expect("it is saved");
-            assert!(!saved.contains("\"host\":\"0.0.0.0\""), "0.1.1 would publish it after a rollback: {saved}");
+            assert!(!saved.contains("\"host\":\"0.0.0.0\""), "a row has the published address: {saved}");
         }
         let web: Value = serde_json::from_str(&get(&http, "/v2/services/web")).expect("JSON");
         let hosts = web["instances"].as_array().expect("a list").iter().map(|one| &one["record"]["address"]["host"]);

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::external_node::ExternalNode;
 use crate::rule_keys::HOLDER_ZONE;
 use crate::saved::{HolderMaintenance, SavedCheck, SavedInstance};
-use tidings_core::ledger::metadata::OPERATOR_CHANGES;
+use tidings_core::ledger::metadata::{OPERATOR_CHANGES, is_written_by_holder};
 use tidings_core::ledger::{IdSpace, Replica};
 use tidings_core::own::OperatorChanges;
 use tidings_core::records::{Instance, InstanceStatus};
@@ -41,12 +41,12 @@ impl EntryDefinition {
         if is_implied { None } else { serde_json::to_string(self).ok().map(Into::into) }
     }
 
-    /// `None` if the holder is of an earlier release, or if the record had no room for the checks.
+    /// `None` if the record had no room for the checks, or if it is a saved replica whose holder stated no definition.
     pub(crate) fn of(replica: &Replica) -> Option<Self> {
         let instance = replica.instance.unpack();
         let stated = instance.meta.get(OPERATOR_CHANGES).and_then(|json| serde_json::from_str(json).ok());
         let implied =
-            || (replica.holder_reads_statements && IdSpace::of(&instance) == Some(IdSpace::Etcd)).then(Self::default);
+            || (is_written_by_holder(&instance) && IdSpace::of(&instance) == Some(IdSpace::Etcd)).then(Self::default);
         stated.map(|DefinitionField { definition }| definition).or_else(implied)
     }
 

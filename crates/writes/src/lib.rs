@@ -11,7 +11,6 @@
 mod agent;
 mod check_state;
 pub mod checks;
-mod compat;
 mod completion;
 mod definition;
 mod entry_definition;
@@ -32,7 +31,6 @@ pub use agent::{
     check_definitions, removal_of,
 };
 pub use check_state::LocalCheck;
-pub use compat::StrayReplica;
 pub use definition::{ExistingInstance, Origin, ServiceDefinition};
 pub use error::{BatchError, LocalServiceError};
 pub use external_node::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode};

@@ -45,7 +45,7 @@ pub struct SavedInstance {
     /// An operator's weight. `instance` has it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub set_weight: Option<WeightOverride>,
-    /// Marks a shared instance whose agent keeps the file of statements up to date. Earlier releases drop the mark.
+    /// Marks a shared instance whose agent keeps the file of statements up to date. Rows before 0.1.3 lack it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_statements: bool,
     /// The maintenance of an earlier holder, in which an entry stays.
@@ -107,7 +107,7 @@ impl SavedInstance {
 }
 
 /// The addresses of an instance that stand for the address of its member. The instance itself is saved as it is
-/// published, because 0.1.1 would publish a wildcard after a rollback.
+/// published.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SavedWildcards {

@@ -122,7 +122,7 @@ impl AgentProcess {
         }
     }
 
-    /// Its own copy, which is all that a member of an earlier release sees.
+    /// Its own copy, as it is published.
     pub(super) fn held(&self, key: &Key) -> Option<Instance> {
         self.agent()?.published(key).map(|record| Instance::clone(&record))
     }

@@ -255,8 +255,8 @@ fn check_no_other_holder(http: &HttpState, node: &str, check: &str) -> Result<()
     Err(ErrorResponse::new(StatusCode::CONFLICT, text))
 }
 
-/// The instances on a node that belong to one member, each with that owner: those of this agent's own node, of a
-/// configuration, and of earlier releases. `id` selects one instance.
+/// The instances on a node that belong to one member, each with that owner: those of this agent's own node, and of a
+/// configuration. `id` selects one instance.
 fn removable(http: &HttpState, unshared: &UnsharedExternals, node: &str, id: Option<&str>) -> BTreeSet<(NodeId, Key)> {
     let is_meant = |external: &ExternalNode| {
         external.node.eq_ignore_ascii_case(node)

@@ -1,4 +1,4 @@
-//! Finds the instances on external nodes that belong to one member: those of a configuration, and of earlier releases.
+//! Finds the instances on external nodes that belong to one member: those of a configuration.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};

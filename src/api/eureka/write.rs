@@ -126,17 +126,15 @@ async fn change_status(
     let before = copy.instance.unpack();
     let details = EurekaDetails::of(&before).unwrap_or_default();
     let status = stated.unwrap_or(details.status);
-    // The status that the client states is a part of its registration. So is an override at an agent of 0.1.2.
-    if status != details.status || !copy.holder_reads_statements {
+    // The status that the client states is a part of its registration.
+    if status != details.status {
         let mut after = Instance::clone(&before);
         EurekaDetails { overridden, status, ..details }.write(&mut after);
         let edit = InstanceEdit { status: Some(after.status.clone()), ..difference(&before, after) };
         http.services.change_shared(&copy, InstanceChange::Edit(edit), http.asker()).await?;
     }
-    if copy.holder_reads_statements {
-        let change = FieldChange::Override(overridden.known());
-        http.services.state_change(Instance::clone(&before), change, http.asker()).await?;
-    }
+    let change = FieldChange::Override(overridden.known());
+    http.services.state_change(Instance::clone(&before), change, http.asker()).await?;
     Ok(())
 }
 

@@ -149,5 +149,5 @@ fn has_lost_its_client(api: &NacosApi, copy: &Replica) -> bool {
     let members = api.http.reader.members();
     let holder = members.iter().find(|member| member.peer.id == copy.holder);
     let is_restored = holder.is_none_or(|one| one.peer.epoch() & EPOCH_BITS != session.id.cast_unsigned() & EPOCH_BITS);
-    !copy.is_served() || (copy.holder_reads_statements && lease.ttl == RESTORED_TTL && is_restored)
+    !copy.is_served() || (lease.ttl == RESTORED_TTL && is_restored)
 }

@@ -11,7 +11,7 @@ use super::instance::{DEFAULT_CLUSTER, DISABLED, NacosDetails, NacosInstance, wh
 use super::name::NacosName;
 use tidings::driver::operator::InstanceEdit;
 use tidings_agent_base::catalog::listing::{ListedInstance, listed};
-use tidings_agent_base::catalog::metadata::{NACOS, NACOS_WEIGHT, WEIGHT, operator_weight};
+use tidings_agent_base::catalog::metadata::{NACOS_WEIGHT, WEIGHT, operator_weight};
 use tidings_agent_base::checks::{Check, Level};
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::grpc::limited;
@@ -105,15 +105,14 @@ impl NacosApi {
         let (services, asker) = (&self.http.services, self.http.asker());
         for (owner, instance) in found {
             let shared = SharedId::of(&instance).and_then(|id| services.current(&id));
-            let takes_override = shared.as_ref().is_some_and(|copy| copy.holder_reads_statements)
-                && NacosDetails::of(&instance).is_some();
-            for change in changes(&instance, stated, &update, takes_override)? {
+            for change in changes(&instance, stated, &update)? {
                 match &shared {
                     Some(copy) => services.change_shared(copy, change, asker).await?,
                     None => services.change_at(owner, &instance.id, change, asker).await?,
                 };
             }
-            if takes_override && update.enabled == Some(true) {
+            // The instance may be registered as disabled.
+            if update.enabled == Some(true) && shared.is_some() && NacosDetails::of(&instance).is_some() {
                 let enable = FieldChange::Override(Some(StatusOverride::Up));
                 services.state_change(Instance::clone(&instance), enable, asker).await?;
             }
@@ -187,12 +186,10 @@ fn session_of(name: &NacosName, stated: &NacosInstance) -> SessionId {
 }
 
 /// The weight and the maintenance are those of an operator, so they survive the next registration, as in Nacos.
-/// An instance that is registered as disabled is enabled by an edit, unless its holder `takes_override`.
 fn changes(
     instance: &Instance,
     stated: &NacosInstance,
     update: &InstanceUpdate,
-    takes_override: bool,
 ) -> Result<Vec<InstanceChange>, ErrorResponse> {
     // A client may send back what an agent has added to the metadata.
     let added_weight = operator_weight(instance).map(|weight| weight.to_string());
@@ -211,13 +208,6 @@ fn changes(
     }
     if let Some(enabled) = update.enabled {
         changes.push(FieldChange::Maintenance((!enabled).then(|| Maintenance::new(DISABLED).into())).into());
-        if let Some(details) =
-            NacosDetails::of(instance).filter(|details| enabled && !takes_override && !details.is_enabled)
-        {
-            let details = NacosDetails { is_enabled: true, ..details };
-            edit.status = Some(details.status());
-            edit.meta.push((NACOS.into(), details.text().into()));
-        }
     }
     // Only the edit needs the holder. It comes first, so that a request without the holder changes nothing.
     let edit = (edit != InstanceEdit::default()).then_some(InstanceChange::Edit(edit));

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::task::AbortHandle;
 
 use crate::state::HttpState;
-use tidings_agent_base::services::owner::ChangeError;
+use tidings_agent_base::services::LocalServiceError;
 use tidings_agent_base::services::session::SessionId;
 use tidings_core::ledger::{Rank, Retention, SharedId};
 use tidings_writes::ledger::Removal;
@@ -41,7 +41,7 @@ impl NodeDeletions {
         service: &str,
         id: SharedId,
         session: SessionId,
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), LocalServiceError> {
         let services = &self.http.services;
         if !services.has_operator_change(&id) {
             let removals = vec![Removal::Id(id, Retention::Brief)];

@@ -3,7 +3,6 @@
 //!
 //! The agent calls this module only where names come in or go out.
 
-pub(crate) mod holders;
 pub(crate) mod routes;
 
 #[cfg(test)]

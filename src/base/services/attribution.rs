@@ -46,8 +46,7 @@ impl LocalServicesInner {
             |client: &Requester| client.token_name.is_some() || self.registry.seam().identity_state().is_some();
         let Some(Requester { token_name, .. }) = Requester::current().filter(is_known) else { return };
         let mut to_tell = Vec::new();
-        // A running holder that reads no statements was asked for the change, and that is noted already.
-        for replica in replicas.iter().filter(|replica| replica.holder_reads_statements || !replica.has_live_holder()) {
+        for replica in replicas {
             let change = NotedChange::of(&replica.instance.unpack(), what.to_owned());
             self.note(replica.holder, &change);
             if replica.holder != self.registry.id() && replica.has_live_holder() {

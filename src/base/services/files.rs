@@ -14,7 +14,7 @@ pub const SERVICES_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
 pub(super) const SERVICES: StateFile = StateFile { name: "services.jsonl", bytes_max: SERVICES_BYTES_MAX };
 
-/// The statements about shared instances. Earlier releases do not read this file, and do without it.
+/// The statements about shared instances.
 pub(super) const STATEMENTS: StateFile = StateFile { name: "statements.jsonl", bytes_max: SERVICES_BYTES_MAX };
 
 /// The entries that are kept for the operator, but not published.

@@ -91,7 +91,6 @@ impl LocalServices {
         }
         let services = Self { shared: LocalServicesInner::start(registry, data_dir).await? };
         services.serve_other_members();
-        services.watch_old_holders();
         Ok(services)
     }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use super::requester::{Requester, run_for};
 use super::{LocalInstance, LocalServiceError, LocalServices, Origin};
-use crate::compat::holders;
 use tidings::driver::operator::{
     AskingClient, ChangedInstance, InstanceEdit, NotedChange, OperatorChange, OwnerError, OwnerRefusal,
     OwnerRefusalKind,
@@ -92,14 +91,6 @@ impl LocalServices {
                 services.change_here(&id, change.into(), Asker { has_token }).await.map_err(refusal)
             })
         });
-    }
-
-    /// From now on, asks agents of 0.1.2 to withdraw the removed copies with which they return.
-    pub(super) fn watch_old_holders(&self) {
-        let (weak, signals) = (Arc::downgrade(&self.shared), Arc::clone(&self.shared.signals));
-        let services = move || weak.upgrade().map(|shared| Self { shared });
-        let watch = async move { holders::keep_withdrawing_strays(services, &signals.strays).await };
-        tokio::spawn(self.registry().seam().panics().clone().fatal("asks older agents to withdraw copies", watch));
     }
 
     /// Changes single fields of what an instance states.
@@ -191,12 +182,6 @@ impl LocalServices {
         match change {
             InstanceChange::Field(change) => self.set(id, change, rights).await?,
             InstanceChange::Edit(edit) => drop(self.edit_with(id.clone(), edit, rights).await?),
-            InstanceChange::WithdrawCopy(which) => {
-                let record = Some(record()?).filter(|record| which.applies_to(record));
-                let record = record.ok_or_else(|| LocalServiceError::unknown(id))?;
-                self.shared.write(|writes| writes.withdraw_replica(&record, which, rights)).await?;
-                return Ok(ChangedInstance::withdrawn(record, None));
-            }
             InstanceChange::Drain(timeout) => {
                 let record = record()?;
                 let drained = self.drain_up_to(id, timeout, RemovalReach::ThisReplica, rights.clone()).await?;

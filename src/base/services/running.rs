@@ -51,7 +51,6 @@ pub(super) struct WriteSignals {
     pub(super) output_revision: AtomicU64,
     pub(super) has_reload_failed: AtomicBool,
     pub(super) save_is_due: Notify,
-    pub(super) strays: Notify,
 }
 
 /// A write that is made. It goes on whether its answer is awaited or not.
@@ -196,7 +195,6 @@ impl Drop for LocalServicesInner {
             }
         });
         self.signals.save_is_due.notify_one();
-        self.signals.strays.notify_one();
     }
 }
 
@@ -233,9 +231,6 @@ impl RunningWrites {
         signals.output_revision.store(writes.output_revision(), Ordering::Relaxed);
         signals.revision.send_if_modified(|told| std::mem::replace(told, writes.revision()) != *told);
         signals.changed_services.tell(writes.take_changed_services());
-        if writes.ledger_mut().take_strays_changed() {
-            signals.strays.notify_one();
-        }
         for (ticket, answer) in writes.take_answers() {
             // Sending fails only if the caller no longer waits.
             let _ = self.callers.remove(&ticket).map(|caller| caller.send(answer));

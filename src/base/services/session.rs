@@ -8,12 +8,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::owner::{Asker, ChangeError};
+use super::owner::Asker;
 use super::requester::rights_of_token;
 use super::shared::unless_only_unsaved;
 use super::{Lease, LocalServiceError, LocalServices, Origin};
 use crate::checks::CheckOutcome;
-use crate::compat::holders;
 use tidings_core::ledger::{IdSpace, NamedLease, Replica, SessionKey};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
@@ -52,13 +51,7 @@ pub enum SessionError {
     #[error("the limit of {SESSIONS_MAX} sessions is reached")]
     TooMany,
     #[error(transparent)]
-    Instance(#[from] ChangeError),
-}
-
-impl From<LocalServiceError> for SessionError {
-    fn from(error: LocalServiceError) -> Self {
-        Self::Instance(error.into())
-    }
+    Instance(#[from] LocalServiceError),
 }
 
 impl From<SessionRefusal> for SessionError {
@@ -226,7 +219,6 @@ impl Sessions {
         if !replicas.is_empty() {
             self.services.shared.check_right_to_change()?;
         }
-        holders::ask_to_close(&self.services, &replicas, asker).await?;
         let shared = &self.services.shared;
         let (pending, ()) =
             shared.begin(|writes| writes.close_session(self.key(id), rights).map(|ticket| (ticket, ())))?;

@@ -11,7 +11,6 @@ use super::requester::{Requester, require_service};
 use super::running::LocalServicesInner;
 use super::{LocalServiceError, LocalServices, Origin};
 use crate::checks::Check;
-use crate::compat::holders;
 use tidings::driver::operator::ChangedInstance;
 use tidings_core::ledger::{Rank, Replica, SharedId};
 use tidings_core::membership::NodeId;
@@ -73,7 +72,7 @@ impl LocalServices {
     /// # Errors
     /// This agent takes no writes now, or a holder forbids it.
     #[doc(hidden)]
-    pub async fn remove(&self, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
+    pub async fn remove(&self, removals: Vec<Removal>, asker: Asker) -> Result<(), LocalServiceError> {
         let rank = self.shared.with(AgentWrites::next_rank)?;
         let removals = match Requester::limited() {
             Some(_) => {
@@ -91,7 +90,7 @@ impl LocalServices {
         service: &str,
         removals: Vec<Removal>,
         asker: Asker,
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), LocalServiceError> {
         require_service(service)?;
         let rank = self.shared.with(AgentWrites::next_rank)?;
         self.remove_up_to(rank, removals, asker).await
@@ -106,7 +105,12 @@ impl LocalServices {
     /// Deletes an id of `service` that has a lease, but keeps the operator's changes. A
     /// [removal up to](Self::remove_up_to) the returned rank ends them too.
     #[doc(hidden)]
-    pub async fn remove_registrations(&self, service: &str, id: SharedId, asker: Asker) -> Result<Rank, ChangeError> {
+    pub async fn remove_registrations(
+        &self,
+        service: &str,
+        id: SharedId,
+        asker: Asker,
+    ) -> Result<Rank, LocalServiceError> {
         require_service(service)?;
         let rank = self.shared.with(AgentWrites::next_rank)?;
         self.remove_up_to(rank, vec![Removal::Registrations(id)], asker).await?;
@@ -115,7 +119,7 @@ impl LocalServices {
 
     /// Deletes the id of this instance.
     #[doc(hidden)]
-    pub async fn remove_instance(&self, instance: &Instance, asker: Asker) -> Result<(), ChangeError> {
+    pub async fn remove_instance(&self, instance: &Instance, asker: Asker) -> Result<(), LocalServiceError> {
         self.remove_of_service(&instance.service, removal_of(instance), asker).await
     }
 
@@ -133,8 +137,8 @@ impl LocalServices {
             InstanceChange::Deregister | InstanceChange::Drain(_) => {
                 return self.take_out(replica, change, asker).await;
             }
-            InstanceChange::Field(change) if replica.holder_reads_statements => change,
-            // Only the holder can edit its replica, and one of an earlier release reads no statements.
+            InstanceChange::Field(change) => change,
+            // Only the holder can edit its replica.
             _ if replica.has_departed() => {
                 return Err(LocalServiceError::HolderAway { name: instance.id.to_string() }.into());
             }
@@ -190,19 +194,23 @@ impl LocalServices {
 
     /// Deletes what was written of these ids up to `rank`. Later writes stay.
     #[doc(hidden)]
-    pub async fn remove_up_to(&self, rank: Rank, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
+    pub async fn remove_up_to(
+        &self,
+        rank: Rank,
+        removals: Vec<Removal>,
+        asker: Asker,
+    ) -> Result<(), LocalServiceError> {
         let rights = &self.shared.rights_of(asker);
         self.shared.check_right_to_change()?;
         let mut replicas = self.removed_by(&removals);
         replicas.retain(|replica| replica.rank <= rank);
         rights.require_replicas(&replicas)?;
-        holders::ask_to_withdraw(self, &replicas, asker).await?;
         let are_leased = !replicas.is_empty() && replicas.iter().all(|replica| replica.lease.is_some());
         let (pending, ()) =
             self.shared.begin(|writes| writes.remove(&removals, rank, rights).map(|ticket| (ticket, ())))?;
         self.shared.note_statement(&replicas, &InstanceChange::Deregister.in_words());
         let removed = self.shared.answer(pending).await;
-        Ok(if are_leased { removed.or_else(unless_only_unsaved) } else { removed }?)
+        if are_leased { removed.or_else(unless_only_unsaved) } else { removed }
     }
 
     fn removed_by(&self, removals: &[Removal]) -> Vec<Replica> {

@@ -148,7 +148,7 @@ async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_
     a.put("web/leased", "h:1", a.grant(60).await).await.unwrap();
     a.shut_down().await;
 
-    // An agent of 0.1.3 leaves no trace of what it has seen.
+    // A journal of 0.1.3 has no version vector.
     let path = of_a.path().join("statements.jsonl");
     let mut journal = JournalText::new(u64::MAX);
     journal.recover::<SavedStatement>(&std::fs::read(&path).unwrap()).unwrap();

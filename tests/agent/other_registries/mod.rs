@@ -20,7 +20,7 @@ use crate::support::members::{builder, member, soon, until};
 use crate::support::polling::{eventually, poll};
 use prost::Message;
 use serde_json::{Value, json};
-use tidings::driver::operator::{CopyWithdrawal, OperatorChange};
+use tidings::driver::operator::OperatorChange;
 use tidings::registry::{JoinPolicy, Registry, Service};
 use tidings::{InstanceStatus, MemberState};
 use tidings_agent::fallback::Fallback;

@@ -23,7 +23,7 @@ pub struct OtherAgents {
 
 impl OtherAgents {
     /// Whether the member publishes a header.
-    pub fn is_agent(&self, id: NodeId) -> bool {
+    pub(super) fn is_agent(&self, id: NodeId) -> bool {
         [false, true].into_iter().any(|lacks_disk| self.by_preference.contains(&(lacks_disk, id)))
     }
 

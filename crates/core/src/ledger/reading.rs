@@ -21,8 +21,6 @@ pub struct Horizons {
     pub latest_us: [u64; 2],
     /// The highest horizons of other agents when this member joined, and when the first arrived.
     pub at_start: Option<([u64; 2], Time)>,
-    /// The part of that which comes from agents of 0.1.3.
-    pub at_start_of_old_agents: [u64; 2],
     /// For each retention, the time of the latest tombstone that this member has dropped itself since its start.
     pub own_us: [u64; 2],
     /// The time of the latest statement that this member has found on a page.
@@ -33,7 +31,7 @@ impl dyn LedgerRole + '_ {
     /// Takes in a page of another agent. One that is gone arrives empty.
     pub fn read_page(&mut self, owner: NodeId, page: LedgerPage) {
         if page.number == HEADER_PAGE {
-            self.read_header(owner, page.header, page.sync.is_some());
+            self.read_header(owner, page.header);
             return self.after_sync_state(owner, page.sync);
         }
         self.ledger().others.set_page(owner, page.number, page.statements.iter().map(statement_digest).collect());
@@ -68,7 +66,7 @@ impl dyn LedgerRole + '_ {
         }
     }
 
-    fn read_header(&mut self, owner: NodeId, header: Option<LedgerHeader>, has_vector: bool) {
+    fn read_header(&mut self, owner: NodeId, header: Option<LedgerHeader>) {
         let others = &mut self.ledger().others;
         let has_come_or_gone = others.is_agent(owner) != header.is_some();
         others.set_agent(owner, header.map(|header| header.has_disk));
@@ -79,21 +77,17 @@ impl dyn LedgerRole + '_ {
         }
         let Some(header) = header else { return };
         self.ledger().observe(header.clock_us);
-        self.note_horizons_at_start(header.horizons_us, has_vector);
+        self.note_horizons_at_start(header.horizons_us);
         for retention in Retention::BOTH {
             self.raise_horizon(retention, header.horizons_us[retention as usize]);
         }
     }
 
-    fn note_horizons_at_start(&mut self, horizons_us: [u64; 2], has_vector: bool) {
+    fn note_horizons_at_start(&mut self, horizons_us: [u64; 2]) {
         let now = self.ledger().clock.now();
-        let Horizons { at_start, at_start_of_old_agents, .. } = &mut self.ledger().horizons;
-        let (highest, since) = at_start.get_or_insert(([0; 2], now));
-        let raise = |highest: &mut [u64; 2]| {
-            let raised = [0, 1].map(|index| highest[index].max(horizons_us[index]));
-            std::mem::replace(highest, raised) != raised
-        };
-        if now < *since + HEADERS_WAIT && (raise(highest) | (!has_vector && raise(at_start_of_old_agents))) {
+        let (highest, since) = self.ledger().horizons.at_start.get_or_insert(([0; 2], now));
+        let raised = [0, 1].map(|index| highest[index].max(horizons_us[index]));
+        if now < *since + HEADERS_WAIT && std::mem::replace(highest, raised) != raised {
             self.after_higher_horizon();
         }
     }

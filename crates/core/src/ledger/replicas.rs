@@ -8,7 +8,7 @@ use crate::membership::NodeId;
 use crate::own::OperatorChanges;
 use crate::records::shared::Rank;
 use crate::records::shared::Retention;
-use crate::records::shared::metadata::{GUARDED, HOLDER_ONLY, NamedLease, is_written_by_holder, needs_second_opinion};
+use crate::records::shared::metadata::{GUARDED, HOLDER_ONLY, NamedLease, needs_second_opinion};
 use crate::records::shared::{SessionKey, SharedId};
 use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
 use crate::time::Time;
@@ -26,8 +26,6 @@ pub struct Replica {
     pub lease: Option<NamedLease>,
     /// Whether the replica still exists.
     pub presence: ReplicaPresence,
-    /// Whether the holder acts on statements. An agent of an earlier release must be asked for each change.
-    pub holder_reads_statements: bool,
     /// Orders the replicas of one registration.
     pub held_since_ms: u64,
     pub(super) is_holder_reachable: bool,
@@ -71,7 +69,6 @@ impl Replica {
             rank: Rank::of(instance),
             lease,
             presence: ReplicaPresence::Present,
-            holder_reads_statements: is_written_by_holder(instance),
             held_since_ms: instance.registered_at,
             is_holder_reachable: true,
             has_lost_its_lease: instance.meta.contains_key(Instance::LEASE_EXPIRED),

@@ -1,7 +1,6 @@
 //! What a member does with its ledger beyond reading it.
 
 use super::Ledger;
-use crate::effect::Report;
 use crate::membership::NodeId;
 use crate::records::shared::{RankedStatement, SharedId, StatementSlot, SyncState};
 
@@ -17,8 +16,8 @@ pub trait LedgerRole {
         false
     }
 
-    /// The node has made these reports, which the ledger reads next.
-    fn before_reports(&mut self, _reports: &[Report]) {}
+    /// The ledger reads the reports of the node next.
+    fn before_reports(&mut self) {}
 
     /// The replicas or the statements of an id have changed, and the view is told next.
     fn before_showing(&mut self, _id: &SharedId) {}

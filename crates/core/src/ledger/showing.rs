@@ -58,7 +58,7 @@ impl Showing {
 impl dyn LedgerRole + '_ {
     /// Takes the reports of the node since the last call, and replaces them by what the view must be told.
     pub fn follow(&mut self, reports: &mut Vec<Report>) {
-        self.before_reports(reports);
+        self.before_reports();
         self.rewrite(reports);
         self.run_gc_if_due();
         self.show_changed(reports);
@@ -224,12 +224,6 @@ impl Ledger {
         self.showing.changed.insert(id);
     }
 
-    /// Drops the replicas of an id that have vanished with their holder.
-    pub fn drop_departed(&mut self, id: &SharedId) {
-        self.replicas.edit(id, |replicas| replicas.retain(|replica| !replica.has_departed()));
-        self.showing.changed.insert(id.clone());
-    }
-
     /// Looks at all ids again, because the role has changed.
     pub fn show_all_again(&mut self) {
         self.showing.note_changed(self.replicas.all().map(|(id, _)| id.clone()));
@@ -287,8 +281,7 @@ impl Ledger {
 
     fn to_show(&self, id: &SharedId, history: &IdHistory<'_>, winner: &Replica) -> ShownReplica {
         let mut shown = winner.instance.clone();
-        // An operator may have taken a change back at an agent of an earlier release, which states nothing.
-        if winner.holder_reads_statements && history.changes().next().is_some() {
+        if history.changes().next().is_some() {
             let instance = shown.unpack();
             let changes = self.changes_in(history, &instance);
             if !changes.are_applied_to(&instance) {
@@ -302,7 +295,7 @@ impl Ledger {
             hasher.update(&rank.time_us.to_le_bytes());
         }
         let is_present = winner.presence == ReplicaPresence::Present;
-        let is_served_entry = winner.lease.is_none() && winner.is_served() && winner.holder_reads_statements;
+        let is_served_entry = winner.lease.is_none() && winner.is_served();
         ShownReplica {
             holder: winner.holder,
             instance: shown,

@@ -22,8 +22,6 @@ pub enum InstanceChange {
     Drain(Duration),
     /// Withdraw the instance.
     Deregister,
-    /// Withdraw a copy of a shared instance, as agents of 0.1.2 ask for it.
-    WithdrawCopy(CopyWithdrawal),
 }
 
 impl InstanceChange {
@@ -39,7 +37,7 @@ impl InstanceChange {
             Self::Field(FieldChange::Override(None)) => "had the override of its status removed",
             Self::Edit(_) => "was edited",
             Self::Drain(_) => "was drained",
-            Self::Deregister | Self::WithdrawCopy(_) => "was deregistered",
+            Self::Deregister => "was deregistered",
         };
         words.to_owned()
     }
@@ -85,23 +83,6 @@ impl Maintenance {
     }
 }
 
-/// Which copy is to be withdrawn, and what ends with it.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-#[serde(default)]
-pub struct CopyWithdrawal {
-    /// Whether the session of the client that has registered the instance ends too.
-    pub closes_session: bool,
-    /// If set, a registration of another time stays.
-    pub registered_at: Option<u64>,
-}
-
-impl CopyWithdrawal {
-    /// Whether this registration is meant.
-    pub fn applies_to(&self, instance: &Instance) -> bool {
-        self.registered_at.is_none_or(|time| time == instance.registered_at)
-    }
-}
-
 /// New values for what a registration states. All else stays.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
@@ -111,10 +92,10 @@ pub struct InstanceEdit {
     pub status: Option<InstanceStatus>,
     /// The metadata entries to set.
     pub meta: Vec<(Arc<str>, Arc<str>)>,
-    /// The metadata entries to remove. Members before 0.1.4 skip this.
+    /// The metadata entries to remove.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub removed_meta: Vec<Arc<str>>,
-    /// All tags. Members before 0.1.4 skip this.
+    /// All tags.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tags: Option<BTreeSet<Arc<str>>>,
     /// The weight. Unlike an operator's, it ends with the next registration.

@@ -63,7 +63,7 @@ pub struct InstanceHealth {
     /// The weight while the status is warning.
     pub warning_weight: Option<u32>,
     /// What another agent needs to hand on an instance without a lease, as JSON. It is published with the operator's
-    /// changes, which earlier releases hide from clients, if the record has room for it.
+    /// changes, if the record has room for it.
     pub definition: Option<Arc<str>>,
     /// Whether the member only stands in for the holder of this entry. Its own condition does not count then.
     pub is_stand_in: bool,

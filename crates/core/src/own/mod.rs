@@ -24,7 +24,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 pub use budget::OverBudget;
-pub use changes::{CopyWithdrawal, FieldChange, InstanceChange, InstanceEdit, Maintenance, OperatorChanges};
+pub use changes::{FieldChange, InstanceChange, InstanceEdit, Maintenance, OperatorChanges};
 pub use deadlines::DeadlineIndex;
 pub use errors::{OwnerRefusalKind, RegisterError, UpdateError};
 pub use instance::{InstanceHealth, LeaseState, OwnInstance, OwnerKind};

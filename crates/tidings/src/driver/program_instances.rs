@@ -138,11 +138,8 @@ impl ProgramInstances {
                 edit.apply(&mut stated);
                 next.restate(Arc::new(stated));
             }
-            InstanceChange::WithdrawCopy(which) if !which.applies_to(&before) => {
-                return Err(OwnerRefusal::no_such_instance(id));
-            }
             // Only a new registration takes this back: the updates of the program succeed, and are not published.
-            InstanceChange::Deregister | InstanceChange::WithdrawCopy(_) => {
+            InstanceChange::Deregister => {
                 effects.handle_input(Input::Withdraw(id.clone())).map_err(refusal_of_node)?;
                 (next.is_withdrawn, next.changes) = (true, OperatorChanges::default());
             }

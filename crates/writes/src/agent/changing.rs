@@ -217,7 +217,7 @@ impl AgentWrites {
         after: &mut Instance,
         weight: Option<FieldChange>,
     ) -> Result<(), LocalServiceError> {
-        // An agent of 0.1.2 sets an override by an edit.
+        // An edit through Eureka's API may change the override too.
         let status = OperatorChanges::of(after).status;
         let status = (status != OperatorChanges::of(before).status).then_some(FieldChange::Override(status));
         let ranked = self.ledger.edit(after).and_then(|()| {

@@ -152,7 +152,7 @@ impl AgentWrites {
             stated.registered_at = self.unix_ms();
         }
         if is_replica {
-            // A row of an earlier release has the rank of its time.
+            // A row without a rank gets that of its time.
             Rank::of(&stated).write(&mut stated);
         }
         let checks = checks.into_iter().map(|state| (Arc::clone(&state.check.id), state));
@@ -171,7 +171,7 @@ impl AgentWrites {
         if let Some(replica) = self.shared_replica(&id) {
             let action = match has_statements {
                 true => self.ledger.restore(&replica),
-                false => self.ledger.restore_from_earlier_release(&replica),
+                false => self.ledger.restore_without_statements(&replica),
             };
             self.apply_action(&id, action);
         }

@@ -10,7 +10,7 @@ use crate::lease::{Lease, lease_check_id};
 use crate::ledger::SessionRefusal;
 use crate::rights::WriteRights;
 use tidings_core::ledger::{NamedLease, SessionKey};
-use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::time::Time;
 
 /// A renewal of a session.
@@ -74,13 +74,13 @@ impl AgentWrites {
         for replica in self.ledger.session_replicas(key) {
             rights.require_service(replica.instance.service())?;
         }
-        self.state(&Key::member(), |ledger| ledger.close_session(key, rights.has_token))
+        self.state(|ledger| ledger.close_session(key, rights.has_token))
     }
 
     /// Withdraws the instances of a session whose client has gone without a word. It may only have lost its connection,
     /// so the operator's changes stay.
     pub fn release_session(&mut self, key: SessionKey) -> Result<WriteTicket, LocalServiceError> {
-        self.state(&Key::member(), |ledger| {
+        self.state(|ledger| {
             let replicas: Vec<_> = ledger.session_replicas(key).map(|replica| replica.instance.unpack()).collect();
             for replica in &replicas {
                 ledger.supersede(replica);

@@ -52,7 +52,7 @@ impl AgentWrites {
             removed.retain(|replica| replica.rank <= rank);
             rights.require_replicas(&removed)?;
         }
-        self.state(&Key::member(), |ledger| ledger.remove(removals, rank, rights.has_token))
+        self.state(|ledger| ledger.remove(removals, rank, rights.has_token))
     }
 
     /// Makes an operator's change of the instance whose replica this is. Its holder need not be running.
@@ -82,13 +82,12 @@ impl AgentWrites {
         member.map_or_else(|| id.to_string(), |member| member.name.to_string())
     }
 
-    /// Makes a client's statement. `key` names the instance in an error.
-    pub(crate) fn state(
+    /// Makes a client's statement.
+    pub(super) fn state(
         &mut self,
-        key: &Key,
         write: impl FnOnce(&mut AgentLedger) -> Result<(), WriteRefusal>,
     ) -> Result<WriteTicket, LocalServiceError> {
-        write(&mut self.ledger).map_err(|refusal| self.error_of(key, refusal))?;
+        write(&mut self.ledger).map_err(|refusal| self.error_of(&Key::member(), refusal))?;
         self.saving.note_statement();
         Ok(self.answer_after_reconciliation(Promise::shared()))
     }

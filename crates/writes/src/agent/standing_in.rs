@@ -51,10 +51,6 @@ impl AgentWrites {
             if self.shared_replica(key).is_some_and(|own| Rank::of(&own) >= replica.rank) {
                 continue;
             }
-            if self.ledger.drop_orphan_if_maybe_removed(&id, &replica) {
-                self.withhold_replica_of_other(&replica, false);
-                continue;
-            }
             match self.stand_in_for(&replica, node) {
                 Ok(()) if self.standing_in.success_log.allows(self.now()) => {
                     let holder = self.member_name(replica.holder);
@@ -75,7 +71,7 @@ impl AgentWrites {
 
     /// Returns the reason of a refusal.
     fn stand_in_for(&mut self, replica: &Replica, node: &Node) -> Result<(), String> {
-        let unknown = "its checks are not known: its holder is of an earlier release, or they are too large";
+        let unknown = "its checks are not known: they are too large, or a release before 0.1.4 has registered it";
         let mut entry = EntryDefinition::of(replica).ok_or(unknown)?.into_entry(&replica.instance.unpack());
         // No agent has checked such a replica since this one saved it, however long ago that was.
         let is_from_disk =

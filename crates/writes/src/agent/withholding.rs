@@ -85,14 +85,14 @@ impl AgentWrites {
             }
             let record = instance.unpack();
             if self.ledger.end_entry_of_revoked(*owner, &record) {
-                self.withhold_replica_of_other(&Replica::new(*owner, instance.clone(), &record), true);
+                self.withhold_entry_of_revoked(&Replica::new(*owner, instance.clone(), &record));
             }
         }
     }
 
-    pub(super) fn withhold_replica_of_other(&mut self, replica: &Replica, is_revoked: bool) {
+    fn withhold_entry_of_revoked(&mut self, replica: &Replica) {
         let mut entry = EntryDefinition::of(replica).unwrap_or_default().into_entry(&replica.instance.unpack());
-        entry.withheld = Some(WithheldCause { holder: self.member_name(replica.holder), is_revoked });
+        entry.withheld = Some(WithheldCause { holder: self.member_name(replica.holder), is_revoked: true });
         self.set_withheld(replica.instance.id(), Some(entry));
     }
 

@@ -63,7 +63,7 @@ impl AgentLedger {
     /// Notes that the agent has read all its own replicas, so that it may judge and stand in for those of others.
     pub(crate) fn end_restore(&mut self) {
         self.entries.is_restored = true;
-        self.compat.saved_changes.clear();
+        self.saving.restored_changes.clear();
         self.remove_all_resurrected();
     }
 

@@ -5,6 +5,7 @@
 //! - `retention`: which agents publish a statement; `publishing`, `pages`: the records that carry it
 //! - `entries`: the instances without a lease, which outlast their holder
 //! - `version_vectors`, `unconfirmed`: an agent that is stale; `saving`: the data directory
+//! - `saved_changes`: the operators' changes that a data directory has only in its replicas
 
 mod details;
 mod entries;
@@ -12,6 +13,7 @@ mod pages;
 mod publishing;
 mod reconciling;
 mod retention;
+mod saved_changes;
 mod saving;
 mod sessions;
 #[cfg(test)]
@@ -28,8 +30,6 @@ pub use saving::SavedStatement;
 pub use sessions::{SESSIONS_MAX, SessionRefusal};
 pub use writes::{Removal, WriteRefusal};
 
-use crate::compat::EarlierReleases;
-use tidings_core::effect::Report;
 use tidings_core::ledger::{
     Claim, IdSpace, Ledger, LedgerRole, RankedStatement, Replica, SharedId, StatementSlot, SyncState,
 };
@@ -49,7 +49,6 @@ pub struct AgentLedger {
     publishing: publishing::Publishing,
     saving: saving::Saving,
     sessions: sessions::LocalSessions,
-    pub(crate) compat: EarlierReleases,
 }
 
 impl AgentLedger {
@@ -67,7 +66,6 @@ impl AgentLedger {
             publishing: publishing::Publishing::default(),
             saving: saving::Saving::default(),
             sessions: sessions::LocalSessions::default(),
-            compat: EarlierReleases::default(),
         };
         started.restore_statements(saved.unwrap_or_default());
         started
@@ -128,15 +126,13 @@ impl LedgerRole for AgentLedger {
         true
     }
 
-    fn before_reports(&mut self, reports: &[Report]) {
+    fn before_reports(&mut self) {
         self.advance_period();
-        self.follow_unranked_entries(reports);
     }
 
     fn before_showing(&mut self, id: &SharedId) {
         self.derive_statements(id);
         self.follow_entry(id);
-        self.find_strays(id);
         self.plan_reconciliation(id);
     }
 
@@ -174,9 +170,7 @@ impl LedgerRole for AgentLedger {
 
     fn take_gc_request(&mut self) -> bool {
         let is_keeper = self.is_keeper();
-        let has_new_role = std::mem::replace(&mut self.was_keeper, is_keeper) != is_keeper;
-        self.compat.has_changed |= has_new_role;
-        has_new_role
+        std::mem::replace(&mut self.was_keeper, is_keeper) != is_keeper
     }
 
     fn collect_if_expired(&mut self, slot: &StatementSlot) {

@@ -1,6 +1,5 @@
 //! Reconciles an agent's own replicas with the ledger. It withdraws those that are removed or replaced, and applies
-//! operators' changes to the others. So statements can be garbage-collected, and members of earlier releases see the
-//! result.
+//! operators' changes to the others. So statements can be garbage-collected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

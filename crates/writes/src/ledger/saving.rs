@@ -26,7 +26,7 @@ const LEAD_MIN_US: u64 = 1_000_000;
 /// start.
 const STOP_COUNTED_MAX_US: u64 = 30 * 24 * 3_600 * 1_000_000;
 
-/// A row of the journal of statements. Agents of 0.1.3 pass over those with a replica or a sync state.
+/// A row of the journal of statements.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub struct SavedStatement {
     key: String,
@@ -83,6 +83,8 @@ pub(crate) struct Saving {
     is_sync_state_saved: bool,
     saved_lead_us: u64,
     has_registered: bool,
+    /// The ranks of the operators' changes that were in the journal at the start, until the replicas are restored.
+    pub(super) restored_changes: BTreeSet<Rank>,
 }
 
 impl AgentLedger {
@@ -95,7 +97,7 @@ impl AgentLedger {
         if let Some(SavedSyncState { own, recent }) = saved.iter_mut().find_map(|row| row.sync.take()) {
             self.sync.own = own;
             self.sync.recent[0] = recent;
-            self.compat.has_saved_vector = true;
+            self.unconfirmed.has_saved_vector = true;
         }
         let joined_with: Vec<_> = self.ledger.store.after(None).map(|kept| kept.statement.slot()).collect();
         for slot in &joined_with {
@@ -114,7 +116,7 @@ impl AgentLedger {
             // The time without this agent does not count. All agents may have been stopped.
             let age_us = clock.map_or(0, |clock| clock.time_us.saturating_sub(kept_since_us));
             self.note_unsaved(&statement.slot());
-            self.compat.saved_changes.extend(statement.claim.is_change().then_some(statement.rank));
+            self.saving.restored_changes.extend(statement.claim.is_change().then_some(statement.rank));
             self.role().learn(statement, LearnedFrom::Disk, Duration::from_micros(age_us));
         }
         self.recheck_unconfirmed();
@@ -141,7 +143,7 @@ impl AgentLedger {
         self.restore_with_changes(instance, false)
     }
 
-    pub(crate) fn restore_with_changes(&mut self, instance: &Instance, is_journal_outdated: bool) -> ReplicaAction {
+    pub(super) fn restore_with_changes(&mut self, instance: &Instance, is_journal_outdated: bool) -> ReplicaAction {
         let rank = Rank::of(instance);
         self.ledger.observe(rank.time_us);
         self.note_registration();
@@ -237,7 +239,7 @@ impl AgentLedger {
         self.saving.is_clock_unsaved |= self.has_disk;
     }
 
-    /// The first registration creates the journal. Without one, a start takes the replicas for those of an old release.
+    /// The first registration creates the journal. A start needs its clock and its version vector.
     pub(crate) fn note_registration(&mut self) {
         if !std::mem::replace(&mut self.saving.has_registered, true) {
             self.note_unsaved_clock();

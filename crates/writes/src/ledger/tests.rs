@@ -6,7 +6,7 @@ use std::time::Duration;
 use proptest::prelude::*;
 
 use super::*;
-use tidings_core::effect::GoneReason;
+use tidings_core::effect::{GoneReason, Report};
 use tidings_core::journal::JournalEntry as _;
 use tidings_core::ledger::*;
 use tidings_core::own::{FieldChange, Maintenance, OperatorChanges};
@@ -358,23 +358,6 @@ fn an_agent_knows_of_an_entry_that_cannot_be_taken_on_and_whose_holder_had_left_
 }
 
 #[test]
-fn an_entry_of_an_old_agent_is_stray_only_if_it_was_removed_while_it_was_away() {
-    let entry = Instance::on_port("web", 80).unwrap().with_id("db/1").with_meta(metadata::EXTERNAL_NODE, "db");
-    let mut ledger = agent(2);
-    for is_removed in [true, false] {
-        see(&mut ledger, NodeId(1), &entry);
-        lose(&mut ledger, NodeId(1), &entry, GoneReason::OwnerLeft);
-        if is_removed {
-            let rank = ledger.next_rank().unwrap();
-            ledger.remove(&[Removal::Prefix(SharedId::prefix_of_node("db", None))], rank, false).unwrap();
-        }
-        see(&mut ledger, NodeId(1), &entry);
-        assert_eq!(ledger.stray_replicas().len(), usize::from(is_removed));
-        lose(&mut ledger, NodeId(1), &entry, GoneReason::Withdrawn);
-    }
-}
-
-#[test]
 fn a_change_that_was_taken_back_after_a_rollback_does_not_return() {
     let mut before = agent(1);
     let replica = registered(&mut before, "web/1", 0);
@@ -382,7 +365,7 @@ fn a_change_that_was_taken_back_after_a_rollback_does_not_return() {
     let disk = saved(&mut before);
     let unchanged = ReplicaAction::Serve(OperatorChanges::default());
     assert_ne!(started(1, BRIEF_KEPT, disk.clone()).restore(&replica), unchanged);
-    assert_eq!(started(1, BRIEF_KEPT, disk).restore_from_earlier_release(&replica), unchanged);
+    assert_eq!(started(1, BRIEF_KEPT, disk).restore_without_statements(&replica), unchanged);
 }
 
 #[test]

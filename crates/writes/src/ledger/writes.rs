@@ -65,7 +65,7 @@ impl AgentLedger {
         rank.write(instance);
         let id = SharedId::of(instance).ok_or(WriteRefusal::NotRegistered)?;
         self.check_replacement(&id, instance)?;
-        // Agents of 0.1.2 order replicas by this time alone. It leaves room for a move that this agent has not seen.
+        // This time tells the new replica from each earlier one, also from a move that this agent has not seen.
         instance.registered_at = self.ledger.clock.unix_ms().max(self.last_held_since_ms(&id).saturating_add(2));
         rank.write(instance);
         self.end_outdated_changes(&id, instance, rank);
@@ -200,7 +200,7 @@ impl AgentLedger {
     /// agent has over its own replicas, unless it is only their stand-in.
     pub(crate) fn check_rights(&self, replicas: &[Replica], has_token: bool) -> Result<bool, WriteRefusal> {
         for replica in replicas.iter().filter(|replica| self.is_protected_by_other(replica)) {
-            if replica.is_holder_only && replica.holder_reads_statements && replica.holder != self.ledger.me {
+            if replica.is_holder_only && replica.holder != self.ledger.me {
                 return Err(WriteRefusal::HolderOnly(replica.instance.id().clone(), replica.holder));
             }
             if replica.is_guarded && !has_token {
@@ -236,7 +236,6 @@ impl AgentLedger {
         if (before.lease.is_none() || before.is_served()) && before.is_guarded && !new.meta.contains_key(GUARDED) {
             return Err(WriteRefusal::NeedsToken(new.id.clone(), before.holder));
         }
-        self.state_changes_of_old_holder(id, &before.clone());
         Ok(())
     }
 

@@ -278,7 +278,7 @@ async fn a_deletion_at_another_agent_leaves_the_lease_running() {
 }
 
 #[tokio::test]
-async fn a_take_over_that_crosses_a_deletion_is_withdrawn() {
+async fn a_take_over_that_crosses_a_deletion_does_not_count() {
     let a = agent("a", &[]).await;
     let late = member("late", &[&a.registry]).await;
     a.put("web/1", "h:1", a.grant(60).await).await.unwrap();
@@ -293,14 +293,16 @@ async fn a_take_over_that_crosses_a_deletion_is_withdrawn() {
 async fn a_holder_that_refuses_is_an_error_and_the_call_can_be_repeated() {
     let a = agent("a", &[]).await;
     let refusing = soon(builder("refusing", &[&a.registry]).remote_changes(false).start()).await.unwrap();
-    hold_key(&refusing, 7, 1).await;
+    let refusing = open(LocalServices::start(refusing, None).await.unwrap(), |_| {}).await;
+    let id = refusing.grant(60).await;
+    refusing.put("web/1", "h:1", id).await.unwrap();
     a.until_web_at(&["refusing"]).await;
     assert_eq!(a.delete("web/1").await.unwrap_err().code(), Code::PermissionDenied);
     for _ in 0..2 {
-        assert_refused(a.revoke(7).await, "refusing: ");
+        assert_refused(a.revoke(id).await, "remote_changes is false");
     }
-    assert_eq!(a.keys().await, ["web/1=old:1"]);
-    assert_eq!(a.keep_alive(7).await, 60, "a refused revocation has ended the lease");
+    assert_eq!(a.keys().await, ["web/1=h:1"]);
+    assert_eq!(a.keep_alive(id).await, 60, "a refused revocation has ended the lease");
 }
 
 #[tokio::test]
@@ -317,25 +319,6 @@ async fn a_key_does_not_move_from_an_agent_with_tokens_to_one_without() {
     guarded.services.expire_lease(&"web/1".into()).await.unwrap();
     open.until_web(|web| web.healthy().is_empty()).await;
     open.put("web/1", "other:1", open.grant(60).await).await.unwrap();
-}
-
-#[tokio::test]
-async fn the_withdrawal_of_a_copy_spares_a_registration_of_another_time() {
-    let a = agent("a", &[]).await;
-    let embedded = member("embedded", &[&a.registry]).await;
-    let asker = member("asker", &[&a.registry, &embedded]).await;
-    a.put("web/2", "h:1", a.grant(60).await).await.unwrap();
-    hold_key(&embedded, 7, 1).await;
-    let mut watch = asker.watch("web");
-    until(&mut watch, |web| web.all().len() == 2).await;
-    for one in watch.current().all() {
-        for (later, is_withdrawn) in [(1, false), (0, true)] {
-            let registered_at = Some(one.instance.registered_at + later);
-            let change = OperatorChange::WithdrawCopy(CopyWithdrawal { closes_session: false, registered_at });
-            let result = asker.seam().change_at(one.member.peer.id, &one.instance.id, change, false).await;
-            assert_eq!(result.is_ok(), is_withdrawn, "{result:?}");
-        }
-    }
 }
 
 #[tokio::test]

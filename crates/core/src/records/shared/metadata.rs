@@ -1,4 +1,4 @@
-//! The private metadata on which the rule of merging rests. Its keys and values are those that 0.1.2 reads.
+//! The private metadata on which the rule of merging rests.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::shared_id::{IdSpace, SessionKey, SharedId, name_on_node};
 use crate::membership::{Member, NodeId};
 use crate::records::{Instance, InstanceStatus};
 
-/// The key with the rank of a registration. Agents of 0.1.2 keep it when they take a replica over, and only then.
+/// The key with the rank of a registration.
 pub const RANK: &str = "tidings-taken-over";
 
 /// The key with the operator's changes that the holder of a replica has applied.
@@ -53,7 +53,7 @@ impl IdSpace {
     /// The protocol of a shared instance. `None` if the id of the instance is unique only within its member.
     pub fn of(instance: &Instance) -> Option<Self> {
         let has = |key: &str| instance.meta.contains_key(key);
-        // An external instance without a rank is from a configuration or from an earlier release.
+        // An external instance without a rank is from a configuration.
         let in_catalog = || (has(EXTERNAL_NODE) && has(RANK)).then_some(Self::Catalog);
         SPACE_KEYS.into_iter().find(|(key, _)| has(key)).map(|(_, space)| space).or_else(in_catalog)
     }
@@ -62,16 +62,13 @@ impl IdSpace {
 impl SharedId {
     /// The id of a shared instance; `None` for any other instance.
     pub fn of(instance: &Instance) -> Option<Self> {
+        let new = |space, name: &str| Self::new(space, name, instance.namespace.as_deref(), instance.group.as_deref());
         Some(match IdSpace::of(instance)? {
-            IdSpace::Catalog => Self::in_catalog(instance),
-            space => Self::new(space, instance.id.as_str(), instance.namespace.as_deref(), instance.group.as_deref()),
+            IdSpace::Catalog => {
+                new(IdSpace::Catalog, &name_on_node(text(instance, EXTERNAL_NODE), text(instance, EXTERNAL_ID)))
+            }
+            space => new(space, instance.id.as_str()),
         })
-    }
-
-    /// The id of a service on an external node, whether it has a rank or not.
-    pub fn in_catalog(instance: &Instance) -> Self {
-        let name = name_on_node(text(instance, EXTERNAL_NODE), text(instance, EXTERNAL_ID));
-        Self::new(IdSpace::Catalog, &name, instance.namespace.as_deref(), instance.group.as_deref())
     }
 }
 
@@ -82,12 +79,13 @@ impl Rank {
         rank.unwrap_or_else(|| Self::of_wall_clock(instance.registered_at))
     }
 
-    /// Gives a replica this rank, after its [`Instance::registered_at`] is set.
+    /// Gives a replica this rank, after its [`Instance::registered_at`] is set. That time follows the rank, as the
+    /// *holder's mark*. Without the mark, an agent of 0.1.6 assumes that the holder reads no statements.
     pub fn write(self, instance: &mut Instance) {
         instance.meta.insert(RANK.into(), format!("{self}/{:x}", instance.registered_at).into());
     }
 
-    /// A replica for the data directory, from which an agent of an earlier release may publish it.
+    /// An own replica as the data directory has it. A start writes the mark anew.
     pub fn without_holder_mark(mut instance: Instance) -> Instance {
         if is_written_by_holder(&instance) {
             instance.meta.insert(RANK.into(), Self::of(&instance).to_string().into());
@@ -96,9 +94,9 @@ impl Rank {
     }
 }
 
-/// Whether the holder of a replica has written its rank itself. The rank ends in the time of the replica, and an agent
-/// of an earlier release changes only that time when it takes the replica over.
-pub(crate) fn is_written_by_holder(instance: &Instance) -> bool {
+/// Whether a replica has its [holder's mark](Rank::write). A saved replica of another agent lacks the mark if that
+/// agent ran 0.1.2.
+pub fn is_written_by_holder(instance: &Instance) -> bool {
     let mark = text(instance, RANK).split_once('/').and_then(|(_, time)| u64::from_str_radix(time, 16).ok());
     mark == Some(instance.registered_at)
 }

@@ -17,7 +17,7 @@ pub struct LedgerPage {
     pub number: u16,
     /// Only the first page has one.
     pub header: Option<LedgerHeader>,
-    /// It comes with the header, except from agents of 0.1.3.
+    /// It comes with the header.
     pub sync: Option<SyncState>,
     /// The statements.
     pub statements: Vec<RankedStatement>,

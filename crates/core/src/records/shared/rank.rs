@@ -41,7 +41,7 @@ impl Rank {
         Self { edits: self.edits.saturating_add(1), ..self }
     }
 
-    /// Reads `MICROSECONDS.EDITS@ID`, or the `MILLISECONDS@NAME` that agents of 0.1.2 write.
+    /// Reads `MICROSECONDS.EDITS@ID`, or the `MILLISECONDS@NAME` that agents of 0.1.2 have saved.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (time, writer) = text.split_once('@')?;
         let Some((time, edits)) = time.split_once('.') else { return time.parse().ok().map(Self::of_wall_clock) };

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{NotedChange, OwnerRefusal};
 use crate::host::clock::unix_ms;
 use tidings_core::membership::NodeId;
-use tidings_core::own::{CopyWithdrawal, FieldChange, InstanceChange, InstanceEdit, Maintenance};
+use tidings_core::own::{FieldChange, InstanceChange, InstanceEdit, Maintenance};
 use tidings_core::records::{Instance, Key};
 
 /// The first byte of a request and of its answer. Requests for the node begin with their wire version.
@@ -46,8 +46,6 @@ pub enum OperatorChange {
     },
     /// Withdraw the instance.
     Deregister,
-    /// Withdraw a copy of an instance that moves between agents.
-    WithdrawCopy(CopyWithdrawal),
     /// Change what the registration states.
     Edit(Box<InstanceEdit>),
 }
@@ -68,7 +66,6 @@ impl OperatorChange {
                 Self::Drain { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX) }
             }
             InstanceChange::Deregister => Self::Deregister,
-            InstanceChange::WithdrawCopy(which) => Self::WithdrawCopy(which),
             InstanceChange::Edit(edit) => Self::Edit(Box::new(edit)),
         })
     }
@@ -85,7 +82,6 @@ impl From<OperatorChange> for InstanceChange {
             OperatorChange::EndMaintenance => FieldChange::Maintenance(None).into(),
             OperatorChange::Drain { timeout_ms } => Self::Drain(Duration::from_millis(timeout_ms)),
             OperatorChange::Deregister => Self::Deregister,
-            OperatorChange::WithdrawCopy(which) => Self::WithdrawCopy(which),
             OperatorChange::Edit(edit) => Self::Edit(*edit),
         }
     }
@@ -230,7 +226,7 @@ mod tests {
     use super::*;
 
     /// Lines are only added to these lists.
-    const SUBJECTS: [&str; 10] = [
+    const SUBJECTS: [&str; 9] = [
         r#"{"change":{"id":"a","change":{"weight":3}}}"#,
         r#"{"change":{"id":"a","change":{"maintenance":{"reason":"disk","for_ms":7}}}}"#,
         r#"{"change":{"id":"a","change":"end_maintenance"}}"#,
@@ -239,7 +235,6 @@ mod tests {
         r#"{"change":{"id":"a","change":{"edit":{"status":{"state":"critical"},"meta":[["k","v"]]}}}}"#,
         r#""stats""#,
         r#""settings""#,
-        r#"{"change":{"id":"a","change":{"withdraw_copy":{"closes_session":true,"registered_at":7}}}}"#,
         r#"{"change":{"id":"a","change":{"edit":{"meta":[],"weight":3,"zone":"z","version":"v"}}}}"#,
     ];
     const ANSWERS: [&str; 4] = [
@@ -253,7 +248,7 @@ mod tests {
         r#"o{"refused":{"kind":"forbidden","text":"a"}}"#,
     ];
 
-    fn requests() -> [String; 10] {
+    fn requests() -> [String; 9] {
         SUBJECTS.map(|subject| format!(r#"o{{"from":1,"to":2,"serial":3,"has_token":true,"subject":{subject}}}"#))
     }
 

@@ -15,7 +15,7 @@ pub use self::message::{
     AskingClient, ChangedInstance, DrainConfirmations, MemberSettings, OperatorChange, ShownSetting, can_decode,
 };
 
-pub use tidings_core::own::{CopyWithdrawal, InstanceEdit, OwnerRefusalKind};
+pub use tidings_core::own::{InstanceEdit, OwnerRefusalKind};
 
 pub(crate) use self::asking::exchange;
 pub(crate) use self::audit_log::AuditLog;

@@ -1,25 +1,24 @@
-//! Before 0.1.3, an operator's change was saved only in the replica. This turns such changes into statements.
+//! Turns the operators' changes in a saved replica into statements. Releases before 0.1.3 saved them only there.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::ledger::{AgentLedger, ReplicaAction};
+use super::{AgentLedger, ReplicaAction};
 use tidings_core::ledger::{Claim, LearnedFrom, Rank, RankedStatement, Retention, SharedId};
 use tidings_core::own::OperatorChanges;
 use tidings_core::records::Instance;
 
 impl AgentLedger {
-    /// Like [`restore`](Self::restore), for a replica that an earlier release has saved. A journal of statements is
-    /// then from before a rollback: the replica has later changes, and the agent was not away for as long as the
-    /// journal says.
-    pub(crate) fn restore_from_earlier_release(&mut self, instance: &Instance) -> ReplicaAction {
+    /// Like [`restore`](Self::restore), for a replica that was saved without statements. A journal of statements is
+    /// then from before a rollback, so the replica has later changes.
+    pub(crate) fn restore_without_statements(&mut self, instance: &Instance) -> ReplicaAction {
         self.restore_with_changes(instance, true)
     }
 
     /// States the changes that were saved only with the replica.
-    pub(crate) fn state_saved_changes(&mut self, id: &SharedId, instance: &Instance, is_journal_outdated: bool) {
+    pub(super) fn state_saved_changes(&mut self, id: &SharedId, instance: &Instance, is_journal_outdated: bool) {
         let is_outdated =
-            |statement: &RankedStatement| is_journal_outdated && self.compat.saved_changes.contains(&statement.rank);
+            |statement: &RankedStatement| is_journal_outdated && self.saving.restored_changes.contains(&statement.rank);
         let outdated = self.ledger.store.about(id.clone()).filter(|one| is_outdated(one));
         let rank = outdated.map(|one| one.rank).fold(Rank::of(instance), Rank::max);
         let mut unstated = self.unstated_changes(id, instance, rank.edited());
@@ -32,8 +31,8 @@ impl AgentLedger {
     }
 
     /// Where the changes that a replica has applied differ from the statements, what those would have to say with this
-    /// rank. Earlier releases change a replica without a statement.
-    pub(crate) fn unstated_changes(&self, id: &SharedId, replica: &Instance, rank: Rank) -> Vec<RankedStatement> {
+    /// rank.
+    fn unstated_changes(&self, id: &SharedId, replica: &Instance, rank: Rank) -> Vec<RankedStatement> {
         let applied = OperatorChanges::of(replica);
         let stated = self.ledger.changes_for(replica);
         let reason = |changes: &OperatorChanges| changes.maintenance.as_ref().map(|one| Arc::clone(&one.reason));
