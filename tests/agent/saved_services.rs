@@ -112,15 +112,24 @@ fn the_next_commit_writes_what_a_failed_one_did_not() {
 }
 
 #[test]
-fn a_reader_of_the_first_format_refuses_the_file_until_it_is_closed() {
+fn a_reader_of_the_first_format_refuses_the_file() {
     let mut notes = Notes::large();
     notes.commit(&[("a", "1")]).expect("it is written");
     let refused = FILE.recover::<Note>(notes.dir.path(), 1);
     assert!(matches!(refused, Err(DataDirError::NewerFormat { found: 2, .. })));
-    notes.restart();
-    notes.journal.close(false).expect("it is written");
-    let found = FILE.recover::<Note>(notes.dir.path(), 1).expect("it is read");
-    assert_eq!((found.entries.len(), found.lost), (2, 0));
+}
+
+#[test]
+fn the_last_commit_spares_a_file_that_another_process_has_changed() {
+    for (is_changed, wanted) in [(false, "1x"), (true, "2")] {
+        let mut notes = Notes::large();
+        notes.journal.set("a", Some(&Note { id: "a".to_owned(), text: "1".to_owned() }));
+        if is_changed {
+            FILE.write(notes.dir.path(), &[Note { id: "b".to_owned(), text: "2".to_owned() }]).expect("it is written");
+        }
+        notes.journal.commit_unless_replaced().expect("it is written or left");
+        assert_eq!(notes.restart(), (wanted.to_owned(), 0));
+    }
 }
 
 proptest! {
@@ -196,7 +205,7 @@ fn each_kind_of_change_is_appended_and_outlives_a_kill() {
     assert_eq!(registered(&http), wanted);
     agent.signal("TERM");
     assert_eq!(agent.end().code(), Some(0));
-    assert!(file().contains(r#"{"format":1,"#) && !file().contains("gone"), "0.1.1 reads it after a rollback");
+    assert!(file().contains(r#"{"format":2,"#), "the stop has rewritten the file");
 }
 
 #[test]

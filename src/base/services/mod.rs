@@ -101,8 +101,8 @@ impl LocalServices {
         self.shared.with(AgentWrites::discard_saved_levels);
     }
 
-    /// Leaves the files in the data directory in the format that 0.1.1 reads. For the end of an agent, after its
-    /// member has left. A failure is logged, and loses nothing.
+    /// Notes in the data directory how the run ends, and retries a failed save. For the end of an agent, after its
+    /// member has left. A failure is logged.
     #[doc(hidden)]
     pub async fn close_files(&self) {
         let has_left = self.registry().reader().stop_reason() == Some(StopReason::Left);
@@ -118,7 +118,7 @@ impl LocalServices {
     async fn close_files_after(&self, end: RunEnd) {
         let Some(saver) = &self.shared.saver else { return };
         if let Err(LocalServiceError::NotSaved(error)) = saver.close(&self.shared, end).await {
-            tracing::warn!(target: SERVICES_LOG, %error, "an older version may refuse the file of registered services");
+            tracing::warn!(target: SERVICES_LOG, %error, "registered services could not be saved at the end");
         }
     }
 

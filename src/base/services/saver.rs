@@ -135,7 +135,7 @@ impl ServicesSaver {
         written?.map_err(LocalServiceError::NotSaved)
     }
 
-    /// Notes how the run ends, and [closes](Journal::close) the journals.
+    /// Notes how the run ends, and writes what a failed save has left.
     pub(super) async fn close(&self, shared: &LocalServicesInner, end: RunEnd) -> Result<(), LocalServiceError> {
         let is_locked = shared.registry.reader().stop_reason().is_none();
         let dir = self.dir.clone();
@@ -143,10 +143,13 @@ impl ServicesSaver {
             let mut files = Arc::clone(&self.saved).lock_owned().await;
             let may_note_run = files.may_note_run(shared);
             let write = move || {
-                if may_note_run && let Ok(_lock) = (!is_locked).then(|| data_dir::lock(&dir)).transpose() {
+                // Another member may have locked the data directory since this one has stopped.
+                let Ok(_lock) = (!is_locked).then(|| data_dir::lock(&dir)).transpose() else { return Ok(()) };
+                if may_note_run {
                     files.run.note(end);
                 }
-                files.services.close(is_locked).and_then(|()| files.levels.close(is_locked))
+                let Journals { withheld, statements, services, levels, .. } = &mut *files;
+                [withheld, statements, services, levels].into_iter().try_for_each(Journal::commit_unless_replaced)
             };
             blocking(write).await
         };

@@ -29,7 +29,7 @@ use self::line::{FORMAT, StateFileContent, StateFileHeader, entry};
 /// bringing removed entries back.
 const APPENDED_FORMAT: u64 = 2;
 
-/// Entries of up to this many bytes are written whole. That is cheap, and 0.1.1 can read the file after a crash.
+/// Entries of up to this many bytes are written whole. That is cheap, and leaves no outdated lines.
 const WHOLE_BYTES_MAX: u64 = 16 * 1024;
 
 /// A file is compacted before it gets this many times as large as its entries. So all compactions together write no
@@ -141,7 +141,7 @@ impl JournalText {
         })
     }
 
-    /// The write that leaves the file in format 1, which 0.1.1 reads.
+    /// The write that replaces the file by one of format 1.
     pub fn whole(&self) -> JournalWrite {
         self.compacted(FORMAT)
     }

@@ -61,8 +61,6 @@ struct DataDirState {
     ring: Option<Keyring>,
     /// Incremented whenever the view should be saved again.
     view: u64,
-    /// Whether this is the last state.
-    is_final: bool,
     rules: Arc<[SignedRules]>,
     /// Incremented whenever the rules should be saved again.
     rules_version: u64,
@@ -133,7 +131,6 @@ impl DataDirWriter {
             members,
             ring: None,
             view: 0,
-            is_final: false,
             rules: rules.into(),
             rules_version: 0,
         });
@@ -240,7 +237,7 @@ impl DataDirWriter {
         if let Some(members) = members {
             self.save_members(now, members);
         }
-        self.state.send_modify(|known| (known.view, known.is_final) = (known.view + 1, true));
+        self.state.send_modify(|known| known.view += 1);
         drop(self.state);
         if tokio::time::timeout(LEAVE_SAVE_MAX, self.task).await.is_err() {
             tracing::warn!(target: NODE_LOG, "the data directory is too slow: the newest members may not be saved");
@@ -299,7 +296,7 @@ struct ViewWriter {
 }
 
 impl ViewWriter {
-    fn save(&self, dir: &DataDir, me: NodeId, is_final: bool) -> Result<(), DataDirError> {
+    fn save(&self, dir: &DataDir, me: NodeId) -> Result<(), DataDirError> {
         let (mut saver, now) = (self.saver.lock().unwrap_or_else(PoisonError::into_inner), unix_ms() / 1_000);
         let changed = std::mem::take(&mut *self.changed_services.lock().unwrap_or_else(PoisonError::into_inner));
         saver.note_changed(changed);
@@ -310,7 +307,7 @@ impl ViewWriter {
             tracing::warn!(target: NODE_LOG, left_out, "the saved view has no room for all instances: it holds \
                 {SAVED_INSTANCES_MAX}, with {} MiB in all", VIEW_BYTES_MAX >> 20);
         }
-        if is_final { saver.close(dir, now) } else { Ok(()) }
+        Ok(())
     }
 }
 
@@ -340,18 +337,8 @@ async fn save_changes(
         if !more {
             return;
         }
-        let DataDirState {
-            id,
-            drawn_id,
-            epoch,
-            address,
-            members,
-            ring,
-            view: view_now,
-            is_final,
-            rules,
-            rules_version,
-        } = told.borrow_and_update().clone();
+        let DataDirState { id, drawn_id, epoch, address, members, ring, view: view_now, rules, rules_version } =
+            told.borrow_and_update().clone();
         let new_ring = ring.clone().filter(|_| ring != ring_kept).zip(configured.clone());
         let dir = Arc::clone(&dir);
         let new_view = (Some(view_now) != view_kept).then(|| view.clone());
@@ -361,7 +348,7 @@ async fn save_changes(
             let rules = if rules_version == rules_kept { Ok(()) } else { dir.save_rules(&rules) };
             rules_written.send_replace((rules_version, rules.as_ref().err().map(ToString::to_string)));
             let ring = new_ring.map_or(Ok(()), |(ring, configured)| dir.save_ring(&ring, &configured));
-            let view = new_view.map_or(Ok(()), |view| view.save(&dir, id, is_final));
+            let view = new_view.map_or(Ok(()), |view| view.save(&dir, id));
             dir.save(drawn_id, epoch, address, &members).and(rules).and(ring).and(view)
         };
         let saved = tokio::task::spawn_blocking(save).await;

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 pub use tidings_core::journal::{JournalEntry, replays_whole};
 use tidings_core::journal::{JournalText, JournalWrite};
 
-use super::data_dir::{self, DataDirError, io_error};
+use super::data_dir::{DataDirError, io_error};
 use super::disk_watch::DiskWrite;
 use super::state_file::{self, StateFile, StateFileContent};
 
-/// A file and its present entries. Its directory must be locked, except for [`close`](Self::close).
+/// A file and its present entries. Its directory must be locked.
 #[derive(Debug)]
 pub struct Journal {
     file: StateFile,
@@ -70,17 +70,12 @@ impl Journal {
         written
     }
 
-    /// Leaves the file in format 1, which 0.1.1 reads. Unless the directory `is_locked`, this locks it. A file
-    /// that another process has changed stays as it is.
+    /// Like [`commit`](Self::commit), but a file that another process has changed stays as it is.
     ///
     /// # Errors
-    /// The directory is in use, or cannot be written. The file is still complete.
-    pub fn close(&mut self, is_locked: bool) -> Result<(), DataDirError> {
-        if !self.text.is_appended_format() {
-            return Ok(());
-        }
-        let _lock = (!is_locked).then(|| data_dir::lock(&self.dir)).transpose()?;
-        if size_of_file(&self.path()) == self.file_bytes { self.write(&self.text.whole()) } else { Ok(()) }
+    /// As for [`commit`](Self::commit).
+    pub fn commit_unless_replaced(&mut self) -> Result<(), DataDirError> {
+        if size_of_file(&self.path()) == self.file_bytes { self.commit() } else { Ok(()) }
     }
 
     fn write(&mut self, write: &JournalWrite) -> Result<(), DataDirError> {

@@ -60,7 +60,6 @@ impl SavedInstance {
 /// Whether changes may be appended to a file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ViewFormat {
-    /// Every release since 0.1.1 reads it.
     Whole,
     Appended,
 }
@@ -302,14 +301,6 @@ impl ViewFileContent {
         let instances: Vec<_> = instances.collect();
         write_whole(dir, ViewFormat::Whole, instances.iter().collect(), self.saved_at.unwrap_or_default())
     }
-}
-
-/// Whether the directory has a file to which changes may be appended.
-pub(super) fn has_appended_format(dir: &Path) -> bool {
-    let Ok(file) = File::open(dir.join(VIEW_FILE)) else { return false };
-    let first =
-        next_line(&mut BufReader::new(file.take(LINE_BYTES_BESIDE_INSTANCES))).ok().flatten().unwrap_or_default();
-    entry::<StateFileHeader>(first.trim_ascii_end()).is_some_and(|header| header.format == APPENDED_FORMAT)
 }
 
 /// The next line that is not empty, with its line end if it has one.

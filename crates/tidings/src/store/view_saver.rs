@@ -10,8 +10,7 @@ use super::data_dir::{DataDir, DataDirError};
 use super::saved_owners::SavedOwner;
 use super::saved_view::{SAVED_INSTANCES_MAX, VIEW_BYTES_MAX};
 use super::view_file::{
-    self, FILE_BYTES_MAX, LINE_BYTES_BESIDE_INSTANCES, SavedInstance, VIEW_FILE, ViewFileContent, ViewFormat,
-    is_saved_alike,
+    self, FILE_BYTES_MAX, LINE_BYTES_BESIDE_INSTANCES, SavedInstance, VIEW_FILE, ViewFormat, is_saved_alike,
 };
 use tidings_core::collect::CollectTree as _;
 use tidings_core::identity::Certified;
@@ -19,8 +18,7 @@ use tidings_core::membership::NodeId;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{PackedEntry, Status, ViewReader};
 
-/// Instances of up to this many bytes are written whole. That is cheap, and earlier releases can read the file after a
-/// crash.
+/// Instances of up to this many bytes are written whole. That is cheap, and leaves no outdated lines.
 const WHOLE_BYTES_MAX: u64 = 16 * 1024;
 
 /// The file is compacted when it has got this many times as large as after the last compaction. So all compactions
@@ -110,22 +108,6 @@ impl ViewSaver {
         };
         self.file = size_of_file(dir.path()).map(|now| FileSizes { now, compacted: compacted.unwrap_or(now) });
         Ok(())
-    }
-
-    /// Leaves the file in the format that earlier releases read.
-    ///
-    /// # Errors
-    /// [`DataDirError::Io`]; the file still has the last save.
-    pub(crate) fn close(&mut self, dir: &DataDir, now: u64) -> Result<(), DataDirError> {
-        match self.file.take() {
-            _ if !dir.is_locked() => Ok(()),
-            Some(_) => self.write_whole(dir, ViewFormat::Whole, now),
-            // The file may have an earlier view, also of an earlier start.
-            None if view_file::has_appended_format(dir.path()) => {
-                ViewFileContent::read(dir.path())?.write_whole(dir.path())
-            }
-            None => Ok(()),
-        }
     }
 
     fn write_whole(&self, dir: &DataDir, format: ViewFormat, now: u64) -> Result<(), DataDirError> {

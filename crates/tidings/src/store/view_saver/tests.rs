@@ -162,26 +162,21 @@ fn a_change_writes_as_much_in_a_view_of_ten_times_the_size() {
 }
 
 #[test]
-fn the_file_is_compacted_when_it_has_doubled_and_has_format_1_after_the_end() {
+fn the_file_is_compacted_when_it_has_doubled() {
     let mut saving = Saving::with_instances(200);
     let whole = size_of_file(saving.dir.path()).unwrap();
     let mut round = |weight| saving.save((0..20).map(|number| numbered(2, number, weight)), NOW);
     let sizes: Vec<_> = (2..=25).map(&mut round).collect();
     let compactions = sizes.windows(2).filter(|pair| pair[1] < pair[0]).count();
     assert!(compactions == 2 && sizes.iter().all(|size| *size < whole * 9 / 4), "{whole}: {sizes:?}");
-    saving.saver.close(&saving.dir, NOW).unwrap();
-    assert!(fs::read_to_string(saving.file()).unwrap().lines().next().unwrap().contains("\"format\":1"));
     assert_eq!(offered(&saving.read().reader()), offered(&saving.view.reader()));
 }
 
 #[test]
-fn a_start_that_saves_nothing_also_leaves_format_1() {
+fn a_save_without_changes_renews_the_time_of_a_large_view() {
     let mut saving = Saving::with_instances(200);
-    saving.saver = ViewSaver::new(&View::new().reader(), ME);
-    assert!(view_file::has_appended_format(saving.dir.path()));
-    saving.saver.close(&saving.dir, NOW + 99).unwrap();
-    assert!(!view_file::has_appended_format(saving.dir.path()));
-    assert_eq!((saving.read().len(), saving.read().saved_at()), (200, NOW));
+    saving.save([], NOW + 99);
+    assert_eq!((saving.read().len(), saving.read().saved_at()), (200, NOW + 99));
 }
 
 #[test]
