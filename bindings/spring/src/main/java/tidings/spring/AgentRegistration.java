@@ -67,7 +67,7 @@ final class AgentRegistration implements AutoCloseable {
     private void holdUntilEnded() throws IOException {
         String stated = status.wanted();
         fields.put("own_status", stated);
-        connection = connect();
+        connection = member.openStream(ROUTE + "?heartbeat=true", fields);
         try (BufferedReader events = new BufferedReader(new InputStreamReader(connection, StandardCharsets.UTF_8))) {
             // `close` may have run before there was this connection.
             if (!isWanted) {
@@ -87,18 +87,6 @@ final class AgentRegistration implements AutoCloseable {
             }
         } finally {
             heartbeatPath = null;
-        }
-    }
-
-    private InputStream connect() throws IOException {
-        try {
-            return member.openStream(ROUTE + "?heartbeat=true", fields);
-        } catch (MemberClient.StatusException refusal) {
-            if (refusal.status != 400) {
-                throw refusal;
-            }
-            // An agent of 0.1.5 refuses the parameter.
-            return member.openStream(ROUTE, fields);
         }
     }
 

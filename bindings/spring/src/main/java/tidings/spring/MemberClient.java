@@ -86,7 +86,7 @@ final class MemberClient {
         if (error instanceof StatusException answer) {
             String remedy = switch (answer.status) {
                 case 401 -> "; check tidings.http-token or .http-token-file; the scope register is enough";
-                case 404 -> "; the starter needs an agent of 0.1.5 or newer";
+                case 404 -> "; the starter needs an agent of 0.1.6 or newer";
                 default -> "";
             };
             return address + " answers with " + answer.getMessage() + remedy;
