@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rayon::prelude::*;
+use tidings_core::detector::DetectorMechanism;
 use tidings_core::node::Tuning;
 use tidings_core::swim::NOTICED_WITHIN;
 use tidings_sim::experiment::join;
@@ -84,8 +85,7 @@ fn tuning(layers: Layers) -> Tuning {
     let mut tuning = Tuning::default();
     match layers {
         Layers::Both => {}
-        // Wire version 1 has no messages of SWIM.
-        Layers::Ring => tuning.wire_newest = 1,
+        Layers::Ring => tuning.detector.leave_out(DetectorMechanism::Swim),
         // No heartbeat and no round is ever due. Only a stall or a finding makes a member probe its successor.
         Layers::Swim => tuning.detector.probe_interval = Duration::from_secs(1 << 30),
     }

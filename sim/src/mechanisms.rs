@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use rayon::prelude::*;
-use tidings_core::detector::DetectorMechanism::{self, LossRefutation, Recovery};
+use tidings_core::detector::DetectorMechanism;
 
 use crate::library;
 use crate::run::{RunOptions, run};
@@ -17,22 +17,17 @@ fn last_cell(mechanism: DetectorMechanism) -> Option<&'static str> {
     row.rsplit('|').nth(1).map(|cell| cell.trim_matches([' ', '`']))
 }
 
-fn passes_without(name: &str, mechanisms: &[DetectorMechanism]) -> bool {
+fn passes_without(name: &str, mechanism: DetectorMechanism) -> bool {
     let mut scenario = library::scenario(name).unwrap();
-    mechanisms.iter().for_each(|mechanism| scenario.tuning.leave_out(*mechanism));
+    scenario.tuning.leave_out(mechanism);
     run(&scenario, 1, RunOptions::default()).is_pass()
 }
 
 /// `.ci/scenarios` shows that each scenario passes with this seed if nothing is left out.
 #[test]
 fn each_scenario_of_the_table_fails_without_its_mechanism() {
-    let is_wrongly_listed = |mechanism: &&DetectorMechanism| match (last_cell(**mechanism), **mechanism) {
-        (None, _) => true,
-        (Some(name), Recovery) => {
-            !passes_without(name, &[LossRefutation]) || passes_without(name, &[LossRefutation, Recovery])
-        }
-        (Some(name), mechanism) => passes_without(name, &[mechanism]),
-    };
+    let is_wrongly_listed =
+        |mechanism: &&DetectorMechanism| last_cell(**mechanism).is_none_or(|name| passes_without(name, **mechanism));
     let wrong: Vec<_> = DetectorMechanism::ALL.par_iter().filter(is_wrongly_listed).collect();
     assert!(wrong.is_empty(), "they have no row, or their scenarios pass without them: {wrong:?}");
 }

@@ -431,12 +431,12 @@ pub struct ClockStep {
 
 /// Another software version for some hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "all", wire = 2 }"#)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "all", wire = 5 }"#)]
 pub struct Install {
     /// The hosts on which the software is installed.
     pub hosts: HostSelector,
     /// The newest wire version that the software speaks. Versions newer than the real ones are simulated, and older
-    /// software refuses them.
+    /// software refuses them. A version that is too old to join counts as the oldest one that may.
     pub wire: u8,
 }
 

@@ -288,18 +288,6 @@ async fn an_owner_that_stalls_in_its_work_makes_no_change_when_it_is_back() {
 }
 
 #[tokio::test]
-async fn a_member_of_an_old_wire_version_is_not_asked() {
-    let a = Agent::start("a", &[]);
-    let mut tuning = tidings::registry::Tuning::default();
-    tuning.wire_newest = 1;
-    let old = a.embedded(builder("old", &[]).tuning(tuning)).await;
-    let _web = soon(old.register(web(80).with_id("old1"))).await.expect("it is registered");
-    a.wait_for_instances(1).await;
-    assert!(a.run(7, "weight old1 7").contains("old runs a version that takes no requests"));
-    assert_eq!(soon(old.stats()).await.expect("it runs").driver.operator_requests_served, 0);
-}
-
-#[tokio::test]
 async fn the_settings_of_other_members_are_shown_without_secrets_and_compared() {
     let a = Agent::start("a", &[]);
     let secret = format!("{},check=http://user:s3cret@127.0.0.1:1/", service("b1"));

@@ -95,7 +95,7 @@ export interface Query {
 export interface Answer {
   member: MemberInfo;
   identity: string | null;
-  result: "answered" | "no_handler" | "failed" | "busy" | "forbidden" | "unsupported" | "unreachable" | "timed_out";
+  result: "answered" | "no_handler" | "failed" | "busy" | "forbidden" | "unreachable" | "timed_out";
   error: string | null;
   data: Buffer;
 }

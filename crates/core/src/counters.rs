@@ -36,7 +36,7 @@ counters! {
     malformed,
     /// Datagrams of another cluster.
     other_cluster,
-    /// Datagrams of a wire version that this member does not speak.
+    /// Datagrams of a wire version that this member does not speak, and Hellos of members that are too old.
     other_version,
     /// Datagrams from unknown members.
     unknown_senders,
@@ -213,8 +213,6 @@ counters! {
     indirect_probe_reports_received,
     /// Suspicions that a quorum confirmed.
     suspicions_confirmed,
-    /// Unreachable members of 0.1.1 that this member reported as reachable again, because they answered well.
-    recoveries,
     /// Times that this process stalled for so long that its open probes did not count.
     stalls,
     /// TCP connections that the detector asked for, to see whether the host of a silent member runs.

@@ -156,7 +156,6 @@
 )]
 
 pub mod blocking;
-mod compat;
 mod counter;
 #[doc(hidden)]
 pub mod driver;

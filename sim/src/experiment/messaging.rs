@@ -6,7 +6,6 @@ use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use tidings_core::messaging::limits::{MESSAGE_BYTES_MAX, MessageRetention};
 use tidings_core::time::Time;
-use tidings_core::wire::{WIRE_NEWEST, WIRE_WITH_MESSAGING};
 
 use super::{Measurement, join, settle};
 use crate::units::Size;
@@ -212,11 +211,9 @@ fn restart_before_answer(world: &mut World, host: HostIndex) {
     if world.rng().random() { world.restart(host) } else { world.restart_without_data(host) }
 }
 
-/// Starts a stopped host again, at times with an earlier release.
+/// Starts a stopped host again.
 fn restart_one(world: &mut World) {
     let stopped: Vec<_> = (0..world.host_count()).filter(|host| world.node(*host).is_none()).collect();
     let Some(&host) = stopped.choose(world.rng()) else { return };
-    let wire = pick(world, [WIRE_WITH_MESSAGING - 1, WIRE_WITH_MESSAGING, WIRE_NEWEST, WIRE_NEWEST, WIRE_NEWEST]);
-    world.install(host, wire);
     if world.rng().random() { world.restart(host) } else { world.replace(host) }
 }

@@ -7,7 +7,7 @@ use rand::seq::IndexedRandom;
 use tidings_core::effect::Input;
 use tidings_core::membership::{Epoch, NodeId};
 use tidings_core::records::Key;
-use tidings_core::wire::{FALSE_STATEMENTS, forge};
+use tidings_core::wire::{FALSE_STATEMENTS, WIRE_REQUIRED, forge};
 
 use super::host::{LocalClock, ProcessPause, SimulatedHost, moved};
 use super::{HostIndex, World, WorldEvent};
@@ -282,10 +282,11 @@ impl World {
         }
     }
 
-    /// Installs another software version on `host`: its next process speaks wire versions up to `wire`.
+    /// Installs another software version on `host`: its next process speaks wire versions up to `wire`,
+    /// and at least those that every member must read.
     pub fn install(&mut self, host: HostIndex, wire: u8) {
         self.trace.fault(self.net.now, &format!("install {host} {wire}"));
-        self.hosts[host].wire_newest = Some(wire);
+        self.hosts[host].wire_newest = Some(wire.max(WIRE_REQUIRED));
     }
 
     /// Sets whether the disk of `host` is full. While it is full, the data directory is not updated.

@@ -6,9 +6,6 @@ use tidings_core::counters::Counters;
 use tidings_core::node::{Node, Tuning};
 use tidings_sim::world::{HostIndex, HostSoftware, World, WorldConfig};
 
-/// The wire version of 0.1.4.
-const EARLIER_WIRE: u8 = 3;
-
 const fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
@@ -45,13 +42,6 @@ fn members_with_figure_of(world: &World, host: HostIndex) -> usize {
     world.running().filter(|(other, _)| node(world, *other).stall_figures().contains_key(&id)).count()
 }
 
-fn reinstall(world: &mut World, host: HostIndex, wire: u8) {
-    world.kill(host);
-    world.install(host, wire);
-    world.restart(host);
-    world.run_for(secs(15));
-}
-
 #[test]
 fn a_stall_figure_reaches_32_members_and_changes_no_record() {
     let world = &mut cluster(60);
@@ -72,22 +62,6 @@ fn neighbours_that_freeze_together_and_new_members_have_their_allowance() {
     let new: Vec<_> = (0..10).map(|_| world.add_node(&[0])).collect();
     world.run_for(secs(3));
     assert_eq!(freeze(world, &new, 500), 0);
-}
-
-#[test]
-fn figures_are_records_only_while_a_member_of_an_earlier_release_is_present() {
-    let world = &mut cluster(10);
-    let observed = node(world, 0).observed().unwrap();
-    let (noisy, _) = world.running().find(|(_, process)| process.peer().id == observed).unwrap();
-    freeze(world, &[noisy], 700);
-    reinstall(world, 0, EARLIER_WIRE);
-    assert_eq!(node(world, 0).observed(), Some(observed));
-    assert_eq!(freeze(world, &[noisy], 500), 0);
-    freeze(world, &[0], 700);
-    assert_eq!(freeze(world, &[0], 500), 0);
-    assert!(!node(world, noisy).published_stall_figure().is_zero());
-    reinstall(world, 0, tidings_core::wire::WIRE_NEWEST);
-    assert!(node(world, noisy).published_stall_figure().is_zero());
 }
 
 #[test]

@@ -214,7 +214,6 @@ impl From<OwnerError> for ErrorResponse {
     fn from(error: OwnerError) -> Self {
         let status = match &error {
             OwnerError::Unknown(_) => StatusCode::NOT_FOUND,
-            OwnerError::TooOld(_) => StatusCode::CONFLICT,
             OwnerError::Refused { refusal, .. } => status_of_refusal(refusal.kind),
             _ => StatusCode::SERVICE_UNAVAILABLE,
         };

@@ -169,5 +169,5 @@ class Answer(_WithData):
 
     member: MemberInfo
     identity: str | None
-    result: Literal["answered", "no_handler", "failed", "busy", "forbidden", "unsupported", "unreachable", "timed_out"]
+    result: Literal["answered", "no_handler", "failed", "busy", "forbidden", "unreachable", "timed_out"]
     error: str | None

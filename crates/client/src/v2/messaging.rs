@@ -142,7 +142,7 @@ pub struct QueryAnswerJson {
     pub author: AuthorJson,
     /// `answered` if the entry has data.
     #[schemars(extend("enum" = [
-        "answered", "no_handler", "failed", "busy", "forbidden", "unsupported", "unreachable", "timed_out",
+        "answered", "no_handler", "failed", "busy", "forbidden", "unreachable", "timed_out",
     ]))]
     pub result: String,
     #[serde(flatten)]

@@ -23,9 +23,6 @@ pub(crate) enum DetectorAction {
     Clear(NodeId),
     /// Publish that a member is unreachable or down: `witnesses` other members confirmed it.
     PublishFailure { peer: Peer, finding: Finding, witnesses: u8 },
-    /// Publish that a member is reachable again: it answered `answered` of `sent` probes, which is as well as others
-    /// do.
-    PublishRecovery { peer: Peer, sent: u32, answered: u32 },
     /// True: no other member answers this one any more. False: one answers again.
     CutOff(bool),
     /// The final check did not confirm that a member is gone. `by` is a member that reaches it, if one is known.
@@ -44,7 +41,6 @@ impl DetectorAction {
             Self::SendProbe { probe: Probe::Heartbeat { .. }, .. } => &mut counters.heartbeats_sent,
             Self::ProbeHost(_) => &mut counters.host_probes,
             Self::PublishFailure { .. } => &mut counters.suspicions_confirmed,
-            Self::PublishRecovery { .. } => &mut counters.recoveries,
             Self::CutOff(true) => &mut counters.isolations,
             Self::AddToHistory { seen: Observation::Cleared { .. }, .. } => &mut counters.suspicions_cleared,
             Self::AddToHistory { seen: Observation::Restarted, .. } => &mut counters.suspicions_restarted,

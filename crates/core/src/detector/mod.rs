@@ -29,7 +29,6 @@
 
 mod action;
 mod attempts;
-mod compat;
 mod connectivity;
 mod cut_check;
 mod detection_time;
@@ -67,7 +66,6 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 pub(crate) use action::DetectorAction;
 use attempts::{Attempt, Attempts};
-use compat::recovery::Recoveries;
 pub(crate) use connectivity::Connectivity;
 use cut_check::CutChecks;
 pub(crate) use detection_time::{expected_confirmation_time, mean_attempt_probes, quick_check_time, refutation_wait};
@@ -133,7 +131,6 @@ pub(crate) struct Detector {
     cut_checks: CutChecks,
     link_search: LinkSearch,
     roll_calls: RollCalls,
-    recoveries: Recoveries,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
     pub(crate) stalls: StallFigures,
@@ -157,7 +154,6 @@ impl Detector {
             cut_checks: CutChecks::default(),
             link_search: LinkSearch::new(now),
             roll_calls: RollCalls::new(now),
-            recoveries: Recoveries::default(),
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
             host_probes: HostProbes::default(),
@@ -237,8 +233,7 @@ impl Detector {
 
     /// When [`wake`](Self::wake) must be called next.
     pub(crate) fn next_wake(&self) -> Time {
-        let own =
-            [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at(), self.recoveries.next_at()];
+        let own = [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at()];
         let with_others = [self.quick_checks.next_at(), self.suspicions.next_at(), self.indirect_probes.next_at()];
         let rare = [
             self.reach_check.as_ref().map(|check| check.next_at),
@@ -270,7 +265,6 @@ impl Detector {
         self.cut_checks.step(now, &self.suspicions.suspects, &mut self.prober);
         self.step_roll_call(now, roster, rng);
         self.indirect_probes.step(now, &mut self.prober);
-        self.recoveries.step(now, &mut self.prober);
         if let Some(check) = &mut self.reach_check {
             check.step(now, roster, rng, &mut self.prober);
         }
@@ -296,7 +290,6 @@ impl Detector {
         if self.suspicions.suspects.iter().nth(UNREACHABLE_PROBED_MAX).is_none() {
             self.suspicions.leave_small_side();
         }
-        self.recoveries.retain(is_present);
         self.indirect_probes.remove_outdated(now);
         self.doubt_limit.remove_outdated(now);
         self.stalls.remove_outdated(now, self.prober.settings.probe_interval);
@@ -316,7 +309,6 @@ impl Detector {
         self.suspicions.handle_stall(now, stall, roster, &mut self.prober);
         self.cut_checks.handle_stall(now);
         self.roll_calls.handle_stall(now);
-        self.recoveries.clear();
         // The next round comes at once. Members that have suspected this one during the stall say so in their answers.
         self.heartbeats.expect_none();
         self.rounds.next_at = now;
@@ -499,8 +491,7 @@ impl Detector {
     }
 
     fn begin_attempt(&mut self, now: Time, id: NodeId, roster: &Roster) {
-        let is_under_way =
-            self.attempts.get(id).is_some() || self.suspicions.is_open(id) || self.recoveries.contains(id);
+        let is_under_way = self.attempts.get(id).is_some() || self.suspicions.is_open(id);
         if let Some(entry) = roster.get(id).filter(|entry| !is_under_way && entry.state.is_present()) {
             let is_successor = roster.successor() == Some(id);
             let has_had_its_pause = entry.state == MemberState::Unreachable || self.suspicions.suspects.contains(id);
@@ -605,7 +596,6 @@ impl Detector {
     /// Handles an attempt in which no probe was answered.
     fn handle_failed_attempt(&mut self, now: Time, attempt: Attempt, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         let id = attempt.burst.peer.id;
-        self.recoveries.remove(id);
         let Some(entry) = roster.get(id).filter(|entry| entry.state.is_present()) else { return };
         if *entry.peer != attempt.burst.peer || entry.state == MemberState::Unreachable {
             return;
@@ -804,7 +794,7 @@ impl Detector {
             ProbePurpose::Attempt(_) | ProbePurpose::Suspicion if self.suspicions.is_open(from) => {
                 self.suspicions.note_answer(now, from, number, rtt);
             }
-            ProbePurpose::Attempt(_) => self.on_attempt_answer(now, from, number, roster),
+            ProbePurpose::Attempt(_) => self.on_attempt_answer(from, number),
             ProbePurpose::Suspicion | ProbePurpose::LinkCheck => {}
             ProbePurpose::HelpSuspect(requester, suspicion) => {
                 self.indirect_probes.note_suspect_answer(now, (requester, suspicion), number);
@@ -817,7 +807,6 @@ impl Detector {
                     check.note_answer(number, &mut self.prober);
                 }
             }
-            ProbePurpose::Recovery => self.recoveries.note_answer(from, number),
         }
         self.clear(now, from, rtt, roster);
     }
@@ -850,13 +839,10 @@ impl Detector {
         }
     }
 
-    fn on_attempt_answer(&mut self, now: Time, id: NodeId, number: u32, roster: &Roster) {
+    fn on_attempt_answer(&mut self, id: NodeId, number: u32) {
         let Some(attempt) = self.attempts.remove(id) else { return };
         for probe in attempt.burst.probes.iter().filter(|probe| probe.number <= number) {
             self.prober.note_probe(probe.number == number);
-        }
-        if let Some(entry) = roster.get(id) {
-            self.recoveries.begin(now, entry, &self.prober);
         }
     }
 
@@ -866,7 +852,6 @@ impl Detector {
         self.quick_checks.forget(id);
         self.suspicions.forget(id);
         self.cut_checks.remove(id);
-        self.recoveries.remove(id);
     }
 }
 

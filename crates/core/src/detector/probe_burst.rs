@@ -16,7 +16,6 @@ pub(super) enum ProbePurpose {
     Suspicion,
     HelpSuspect(NodeId, u32),
     HelpRequester(NodeId, u32),
-    Recovery,
     ReachCheck,
     LinkCheck,
 }

@@ -16,7 +16,7 @@ use crate::time::Time;
 
 /// A member has recovered if it answers at least this part of the usual share of probes. Behind 30 % loss each
 /// way it answers half of them. That does not make a member unreachable, so it must not keep one unreachable either.
-pub(super) const RECOVERED_SHARE: f64 = 0.35;
+const RECOVERED_SHARE: f64 = 0.35;
 
 /// Time between two steps of the check. It is short enough for every outage that others can report to show as a break.
 const STEP_EVERY: Duration = Duration::from_millis(200);

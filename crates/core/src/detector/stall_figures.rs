@@ -28,8 +28,6 @@ pub(crate) struct StallFigures {
     pub(crate) own: OwnStalls,
     /// The figures from lists, and when each arrived last.
     listed: BTreeMap<NodeId, (Duration, Time)>,
-    /// The figures from records, in a cluster with members of earlier releases.
-    published: BTreeMap<NodeId, Duration>,
     in_last_heartbeat: Option<StallFigureList>,
     /// What that list was made from. `None` once the figure of another member has changed.
     last_basis: Option<ListBasis>,
@@ -45,24 +43,17 @@ struct ListBasis {
 
 impl StallFigures {
     pub(super) fn new(now: Time) -> Self {
-        Self {
-            own: OwnStalls::new(now),
-            listed: BTreeMap::new(),
-            published: BTreeMap::new(),
-            in_last_heartbeat: None,
-            last_basis: None,
-        }
+        Self { own: OwnStalls::new(now), listed: BTreeMap::new(), in_last_heartbeat: None, last_basis: None }
     }
 
     /// The figure of another member; zero if none is known.
     pub(crate) fn of(&self, id: NodeId) -> Duration {
-        let listed = self.listed.get(&id).map(|(figure, _)| figure);
-        listed.max(self.published.get(&id)).copied().unwrap_or_default()
+        self.listed.get(&id).map(|(figure, _)| *figure).unwrap_or_default()
     }
 
-    /// The known figures of other members. A member may come twice.
+    /// The known figures of other members.
     pub(crate) fn of_others(&self) -> impl Iterator<Item = (NodeId, Duration)> {
-        self.listed.keys().chain(self.published.keys()).map(|id| (*id, self.of(*id)))
+        self.listed.iter().map(|(id, (figure, _))| (*id, *figure))
     }
 
     /// The stall to wait out when this member probes another. A distant member may have any figure, and finding it
@@ -83,7 +74,7 @@ impl StallFigures {
 
     /// The largest figure that is usual.
     pub(crate) fn usual(&self, roster: &Roster) -> Duration {
-        if self.knows_no_other() {
+        if self.listed.is_empty() {
             return Duration::ZERO;
         }
         let mut figures: Vec<_> = near_successors(roster).map(|id| self.of(id)).chain([self.own.figure()]).collect();
@@ -94,7 +85,7 @@ impl StallFigures {
     /// The figures for the member `to`; `None` if all are zero. The list ends before that member, so that no figure can
     /// circle a small ring for ever.
     pub(crate) fn list_for(&self, to: NodeId, roster: &Roster) -> Option<StallFigureList> {
-        if self.knows_no_other() && self.own.figure().is_zero() {
+        if self.listed.is_empty() && self.own.figure().is_zero() {
             return None;
         }
         let members = || near_successors(roster).take(NEAR_SUCCESSORS - 1).take_while(|id| *id != to);
@@ -130,14 +121,6 @@ impl StallFigures {
         }
     }
 
-    pub(crate) fn set_published(&mut self, id: NodeId, figure: Duration) {
-        self.last_basis = None;
-        match to_steps(figure) {
-            0 => self.published.remove(&id),
-            steps => self.published.insert(id, from_steps(steps)),
-        };
-    }
-
     /// Forgets the figure of a process that has ended.
     pub(crate) fn forget(&mut self, id: NodeId) {
         self.last_basis = None;
@@ -152,10 +135,6 @@ impl StallFigures {
         if self.listed.len() < before {
             self.last_basis = None;
         }
-    }
-
-    fn knows_no_other(&self) -> bool {
-        self.listed.is_empty() && self.published.is_empty()
     }
 }
 
@@ -225,7 +204,8 @@ mod tests {
         assert_eq!(figures.list_for(ids[2], &roster), None);
         assert_eq!(figures.changed_list_for(ids[49], &roster).unwrap().steps, [0, 0, 0, 5]);
         assert_eq!(figures.changed_list_for(ids[49], &roster), None);
-        figures.set_published(ids[0], ms(200));
+        let later = StallFigureList { successors: StallFigureList::checksum([].into_iter()), steps: vec![2] };
+        figures.take_list(Time::from(KEPT), ids[0], &later, &roster);
         assert_eq!(figures.changed_list_for(ids[49], &roster).unwrap().steps, [0, 2, 0, 5]);
         figures.remove_outdated(Time::from(KEPT + ms(1)), ms(450));
         assert_eq!(figures.of(ids[2]), ms(0));

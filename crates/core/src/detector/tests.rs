@@ -394,9 +394,7 @@ fn a_reported_member_is_probed_again_each_period() {
     let acts = bench.run(after(3_000), |id| id != far, |_, accused| (accused == far).then_some((6, 0)));
     assert_eq!(confirmed_failures(&acts), [(far, Finding::Silent)]);
     let acts = bench.run(after(7_000), |_| true, |_, _| None);
-    let is_released =
-        |act: &DetectorAction| matches!(act, DetectorAction::PublishRecovery { peer, .. } if peer.id == far);
-    assert!(acts.iter().any(is_released), "{acts:?}");
+    assert!(acts.iter().any(|act| matches!(act, DetectorAction::Clear(id) if *id == far)), "{acts:?}");
 }
 
 #[test]

@@ -32,8 +32,7 @@ pub struct UnconfirmedMember {
 pub enum UnconfirmedReason {
     /// The member counted as unreachable, so its answer was not awaited.
     Unreachable,
-    /// The member did not answer in time. A member that runs an old version, which does not know notices, never
-    /// answers.
+    /// The member did not answer in time.
     Silent,
 }
 

@@ -20,8 +20,6 @@ pub(crate) struct Credential {
     pub(crate) nonce: u64,
     /// Whether the member is in the mode `refuse`.
     pub(crate) is_strict: bool,
-    /// Whether the member fetches and serves rules in datagrams.
-    pub(crate) reads_rule_parts: bool,
     /// The hash of the rules in the member's latest datagram that told it.
     pub(crate) rules_hash: Option<u64>,
     pub(crate) is_revoked: bool,

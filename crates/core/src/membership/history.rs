@@ -101,13 +101,6 @@ pub enum Observation {
         /// How many other members confirmed the finding.
         confirmations: u8,
     },
-    /// This member published that the unreachable member is reachable again, because it answers as well as others.
-    RecoveryPublished {
-        /// How many probes the member got.
-        sent: u32,
-        /// How many probes the member answered.
-        answered: u32,
-    },
     /// This member was itself reported as unreachable, and refuted that.
     Refuted {
         /// The incarnation of the refutation.
@@ -183,9 +176,6 @@ impl Observation {
             }
             Self::UpdateDisputed { finding, confirmations, .. } => {
                 format!("{me} heard, but did not believe without a probe: {}", finding.describe(&by, confirmations))
-            }
-            Self::RecoveryPublished { sent, answered } => {
-                format!("{me} told all members that it is reachable again: it answered {answered} of {sent} probes")
             }
             Self::Refuted { .. } => format!("{me} was reported as unreachable, and told all members that it runs"),
             Self::NotRefuted { finding: Finding::Lossy, .. } => {

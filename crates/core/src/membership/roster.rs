@@ -444,20 +444,6 @@ impl Roster {
             .collect()
     }
 
-    /// Like [`gossip_children`](Self::gossip_children), for gossip that only some members read. The first of them in
-    /// each part passes it on there.
-    pub(crate) fn gossip_children_among(&self, until: u64, reads: impl Fn(&RosterEntry) -> bool) -> Vec<(NodeId, u64)> {
-        let first_reader = |(child, end): (NodeId, u64)| {
-            let begin = position(child);
-            let len = self.reachable_ring.len();
-            let index = self.reachable_ring.index_of(child, &self.entries);
-            let members = (index..index + len).map(|at| self.entries.at(self.reachable_ring.at(at % len)));
-            let mut part = members.take_while(|(id, _)| position(*id).wrapping_sub(begin) < end.wrapping_sub(begin));
-            part.find(|(_, entry)| reads(entry)).map(|(id, _)| (id, end))
-        };
-        self.gossip_children(until).into_iter().filter_map(first_reader).collect()
-    }
-
     fn id_at(&self, place: Place) -> NodeId {
         self.entries.at(place).0
     }

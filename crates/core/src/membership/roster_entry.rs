@@ -134,10 +134,19 @@ impl RosterEntry {
         self.reported.as_ref().map(|reported| &*reported.record)
     }
 
-    /// The newest wire version that the member reads. What an earlier start of the member said does not count, because
-    /// an older program may have replaced it.
+    /// Whether the own record of the member's present start has arrived.
+    pub(crate) fn has_record(&self) -> bool {
+        self.record_of_start().is_some()
+    }
+
+    /// The newest wire version that the member reads; 0 until its record has arrived.
     pub(crate) fn wire_newest(&self) -> u8 {
-        self.reported_record().filter(|said| said.nonce == self.peer.nonce).map_or(0, |said| said.wire.1)
+        self.record_of_start().map_or(0, |said| said.wire.1)
+    }
+
+    /// What an earlier start of the member said does not count, because another release may have replaced it.
+    fn record_of_start(&self) -> Option<&MemberRecord> {
+        self.reported_record().filter(|said| said.nonce == self.peer.nonce)
     }
 
     /// The member as the program last saw it. This value is built on demand. If it were stored for each pair of

@@ -90,9 +90,6 @@ pub enum AnswerError {
     /// The policy, as the member knows it, does not give the topic to the asker.
     #[error("its policy does not allow the asker to use the topic")]
     Forbidden,
-    /// The member runs a release before 0.1.4, and was not asked.
-    #[error("its release cannot answer queries; upgrade it to 0.1.4")]
-    Unsupported,
     /// The member is unreachable or has ended, and was not asked.
     #[error("it is not reachable")]
     Unreachable,
@@ -112,7 +109,6 @@ impl AnswerError {
             Self::Failed(_) | Self::Json(_) => "failed",
             Self::Busy => "busy",
             Self::Forbidden => "forbidden",
-            Self::Unsupported => "unsupported",
             Self::Unreachable => "unreachable",
             Self::TimedOut => "timed_out",
         }

@@ -98,7 +98,7 @@ fn member(peer: Peer, has_left: bool) -> Vec<u8> {
         name: Arc::from(format!("m{}", peer.id.0)),
         zone: Arc::from(""),
         addresses: Vec::new(),
-        wire: (1, 1),
+        wire: (1, 4),
         software: Arc::from("0"),
         has_left,
         tags: Default::default(),
@@ -190,7 +190,7 @@ fn a_copy_of_an_earlier_start_learns_of_the_later_one() {
 #[test]
 fn hellos_are_answered_up_to_a_limit_and_an_answer_is_no_longer_than_the_question() {
     let mut pressed = NodeUnderTest::new();
-    let hello = Hello { generation: Generation::first(1), addr: addr(9), wire: (1, 1), cookie: 1 };
+    let hello = Hello { generation: Generation::first(1), addr: addr(9), wire: (1, 4), cookie: 1 };
     let mut answers = 0;
     for number in 0..u64::from(HELLOS_PER_SECOND) + 50 {
         pressed.datagram(addr(9), &stranger(number), DatagramKind::Hello, |out| out.hello(&hello, 0).expect("fits"));
@@ -203,7 +203,7 @@ fn hellos_are_answered_up_to_a_limit_and_an_answer_is_no_longer_than_the_questio
 #[test]
 fn an_answer_to_a_joining_member_names_settled_members() {
     let mut pressed = NodeUnderTest::with_member();
-    let hello = Hello { generation: Generation::first(1), addr: addr(9), wire: (1, 1), cookie: 1 };
+    let hello = Hello { generation: Generation::first(1), addr: addr(9), wire: (1, 4), cookie: 1 };
     let mut told = |room, seconds| {
         pressed.now = Time::ZERO + Duration::from_secs(seconds);
         let mut asked = 0;
@@ -288,16 +288,6 @@ fn record_changes_of_one_member_are_accepted_up_to_a_rate_limit() {
     pressed.now = pressed.now + Duration::from_secs(1);
     pressed.rumors(&[web(NEIGHBOUR.id, 1, 2 + u64::from(CHANGES_AT_ONCE) + surplus)]);
     assert_eq!(pressed.node.counters().rumors_new - before.rumors_new, taken + 1);
-}
-
-#[test]
-fn members_of_wire_version_1_get_bulk_slowly_if_they_cannot_store_all_records() {
-    let mut limits = InputLimits::new(Time::ZERO);
-    let mut pages_in_a_minute = |records| {
-        let moments = (0..600).map(|tenth| Time::ZERO + Duration::from_millis(100 * tenth));
-        moments.filter(|now| limits.take_version_1_page(*now, records)).count()
-    };
-    assert_eq!([pages_in_a_minute(500_000), pages_in_a_minute(500_001)], [600, 12]);
 }
 
 #[test]

@@ -27,13 +27,6 @@ pub const REFUSALS_PER_SECOND: u32 = 20;
 /// Behind a NAT, all gossip does.
 const ADDRESS_CHECKS_PER_SECOND: u32 = 2;
 
-/// The most records that a member of wire version 1 stores.
-const VERSION_1_RECORDS_MAX: usize = 500_000;
-
-/// Rate limit, per second, on answers with bulk to members of wire version 1, while there are more records than they
-/// store. They drop the excess, and ask for it again without end.
-const VERSION_1_PAGES_PER_SECOND: f64 = 0.2;
-
 /// Limit on the status updates that are disputed while one input is handled. Further ones are ignored; they will arrive
 /// again.
 const DISPUTES_AT_ONCE: u8 = 16;
@@ -48,7 +41,6 @@ pub(super) struct InputLimits {
     hellos: TokenBucket,
     refusals: TokenBucket,
     address_checks: TokenBucket,
-    version_1_pages: TokenBucket,
     /// Which warnings the operator got, and when.
     warnings: WarningLimiter,
     /// Rate limits on the record changes of other members, for those that made changes lately.
@@ -65,7 +57,6 @@ impl InputLimits {
             hellos: TokenBucket::new(HELLOS_PER_SECOND, HELLOS_PER_SECOND, now),
             refusals: TokenBucket::new(REFUSALS_PER_SECOND, REFUSALS_PER_SECOND, now),
             address_checks: TokenBucket::new(ADDRESS_CHECKS_PER_SECOND, ADDRESS_CHECKS_PER_SECOND, now),
-            version_1_pages: TokenBucket::new(VERSION_1_PAGES_PER_SECOND, 1, now),
             warnings: WarningLimiter::default(),
             changes: BTreeMap::new(),
             changes_cleaned_len: 0,
@@ -91,11 +82,6 @@ impl InputLimits {
     /// Whether another member may be asked for its address.
     pub(super) fn take_address_check(&mut self, now: Time) -> bool {
         self.address_checks.take(now)
-    }
-
-    /// Whether a member of wire version 1 may get bulk, in a cluster with this many `records`.
-    pub(super) fn take_version_1_page(&mut self, now: Time, records: usize) -> bool {
-        records <= VERSION_1_RECORDS_MAX || self.version_1_pages.take(now)
     }
 
     /// Whether the operator may get a warning about `from`.

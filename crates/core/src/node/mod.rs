@@ -532,7 +532,6 @@ impl Node {
         self.records.gossip.forget_rumors(now);
         self.detector.remove_outdated(now, &self.roster);
         self.refute_if_allowed(now, out);
-        self.publish_stall_record(now, out);
         self.remove_predecessors(now, out);
         self.end_isolation_if_last(now);
         self.check_long_unreachable(now);

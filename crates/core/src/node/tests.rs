@@ -32,7 +32,7 @@ pub(super) struct TestNodes {
     newer: Vec<SocketAddr>,
     /// Nodes that take datagrams, but no requests.
     busy: Vec<SocketAddr>,
-    /// With this, the link is slow: a larger answer is refused after 5 s, as a member of 0.1.3 does.
+    /// With this, the link is slow: a larger answer is refused after 5 s.
     answer_bytes_max: usize,
 }
 
@@ -214,7 +214,7 @@ fn a_recorded_hello_of_a_later_start_stops_no_member() {
     let me = nodes.node(2).peer();
     let earlier = Peer { generation: Generation::first(9), nonce: 77, ..me };
     let mut hello = DatagramBuilder::new(&Header::new(DatagramKind::Hello, cluster_tag("test"), &earlier, 1));
-    let said = Hello { generation: earlier.generation, addr: me.addr, wire: (1, 1), cookie: 5 };
+    let said = Hello { generation: earlier.generation, addr: me.addr, wire: (1, 4), cookie: 5 };
     hello.hello(&said, 0).expect("a hello fits a datagram");
     let bytes = hello.finish();
     nodes.handle_input(addr(2), Input::Datagram { from: addr(99), bytes: &bytes }).expect("it is a hello");
@@ -519,7 +519,7 @@ fn a_claim_of_the_largest_epoch_ends_no_process_and_costs_no_instance() {
             name: "n2".into(),
             zone: "".into(),
             addresses: Vec::new(),
-            wire: (1, 1),
+            wire: (1, 4),
             software: "".into(),
             has_left: false,
             tags: Default::default(),

@@ -76,10 +76,7 @@ pub(crate) enum AntiEntropyStep {
 #[derive(Debug)]
 pub(crate) struct AntiEntropy {
     difference: Option<Difference>,
-    /// When this member last had the same fingerprints as another one, or ended an exchange.
     agreed: Time,
-    /// When this member last had the same fingerprints as another one.
-    equal_at: Option<Time>,
     not_before: Time,
     pause: Duration,
     backstop_at: Time,
@@ -102,7 +99,6 @@ impl AntiEntropy {
         Self {
             difference: None,
             agreed: now,
-            equal_at: None,
             not_before: now,
             pause: PAUSE_MIN,
             backstop_at,
@@ -125,7 +121,6 @@ impl AntiEntropy {
         self.futile.retain(|_, backoff| now.since(backoff.until) < PARTNER_BACKOFF_KEPT);
         if is_equal {
             self.agreed = now;
-            self.equal_at = Some(now);
             self.futile.remove(&with);
             // A member that still differs from many others must not try each of them at the full rate.
             self.pause = self.pause.min(PAUSE_MIN * self.futile.len().max(1) as u32);
@@ -186,11 +181,6 @@ impl AntiEntropy {
             Some(seen) if self.partner.is_none() => seen.request_at.min(self.backstop_at),
             _ => self.backstop_at,
         }
-    }
-
-    /// Whether another member had the same fingerprints a moment ago.
-    pub(crate) fn has_agreed_lately(&self, now: Time) -> bool {
-        self.equal_at.is_some_and(|at| now.since(at) < CHANGING_MAX)
     }
 
     /// Whether an exchange may begin now.
@@ -300,7 +290,7 @@ pub(crate) fn plan_exchange(
 }
 
 /// Whether a request is for many changes of an owner with many records.
-pub(crate) fn is_bulk(table: &RecordTable, want: &DeltaRequest) -> bool {
+fn is_bulk(table: &RecordTable, want: &DeltaRequest) -> bool {
     let Some(ours) = table.digest(want.id, 0) else { return false };
     let since = if ours.owner.epoch == want.epoch { want.since } else { 0 };
     ours.watermark.saturating_sub(since).min(table.live_count(want.id) as u64) >= BULK_MIN

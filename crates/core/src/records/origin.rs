@@ -83,7 +83,7 @@ pub struct SourceState {
     pub problem: Arc<str>,
 }
 
-/// A record in which a member says something of sources, of shared instances, or of its stalls.
+/// A record in which a member says something of sources or of shared instances.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Statement {
     /// The member imports this source.
@@ -92,6 +92,4 @@ pub enum Statement {
     Datacenter(Arc<str>),
     /// The agent publishes these statements about shared instances.
     Page(crate::records::shared::LedgerPage),
-    /// The member has stood still for up to this long lately.
-    Stalls(std::time::Duration),
 }

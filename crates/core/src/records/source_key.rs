@@ -11,16 +11,15 @@ const MARK: char = '\u{1}';
 /// records again, in the order of their keys, states that they are complete only after the last.
 const STATEMENT_END: char = '\u{2}';
 
-/// Begins the key of a page of the ledger. Members of earlier releases take it for neither an import nor a source.
+/// Begins the key of a page of the ledger.
 const PAGE_START: &str = "\u{1}\u{3}";
 
-/// The key of a member's stall figure. Members of earlier releases only pass that record on.
-const STALLS: &str = "\u{1}\u{4}";
+// The key "\u{1}\u{4}" is reserved, like the record kind 7.
 
-/// The key of a member's credential. Members of earlier releases only pass that record on.
+/// The key of a member's credential.
 const CREDENTIAL: &str = "\u{1}\u{5}";
 
-/// Begins the key of a value. Members of earlier releases only pass that record on.
+/// Begins the key of a value.
 const VALUE_START: &str = "\u{1}\u{6}";
 
 impl Key {
@@ -46,14 +45,6 @@ impl Key {
         self.is_member() || self.is_of_credential()
     }
 
-    pub(crate) fn of_stalls() -> Self {
-        STALLS.into()
-    }
-
-    pub(crate) fn is_of_stalls(&self) -> bool {
-        self.as_str() == STALLS
-    }
-
     /// The number of the page, if this is the key of one.
     pub(crate) fn page_number(&self) -> Option<u16> {
         self.as_str().strip_prefix(PAGE_START)?.parse().ok().filter(|number| *number < PAGES_MAX)
@@ -73,7 +64,6 @@ impl Key {
             Statement::Source(state) => Self::of_source(&state.source),
             Statement::Datacenter(_) => Self::of_source(""),
             Statement::Page(page) => Self::of_page(page.number),
-            Statement::Stalls(_) => Self::of_stalls(),
         }
     }
 

@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 
 use crate::membership::roster::{Roster, RosterEntry};
-use crate::wire::{SwimId, WIRE_WITH_SWIM};
+use crate::wire::SwimId;
 
 /// The fewest members of a group, unless the cluster is smaller. If a quarter of all members run freely, a group of
 /// this size has none of them with a chance of 1 %.
@@ -32,7 +32,7 @@ pub(super) fn others(roster: &Roster) -> Vec<SwimId> {
     members_in(roster, part).map(|entry| SwimId::first(&entry.peer)).collect()
 }
 
-/// Members that do not read foca's messages belong to no group.
+/// A member belongs to no group until its record has arrived.
 fn members_in(roster: &Roster, part: RangeInclusive<u64>) -> impl Iterator<Item = &RosterEntry> {
-    roster.reachable_in(part).filter(|entry| entry.wire_newest() >= WIRE_WITH_SWIM)
+    roster.reachable_in(part).filter(|entry| entry.has_record())
 }

@@ -53,7 +53,7 @@ pub fn forge(
             name,
             zone,
             addresses: Vec::new(),
-            wire: (1, 1),
+            wire: (super::WIRE_OLDEST, super::WIRE_NEWEST),
             software,
             has_left: false,
             tags: Default::default(),

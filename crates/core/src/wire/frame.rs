@@ -85,7 +85,7 @@ pub(crate) enum FrameRequest {
     Content { asker: Requester, owner: Owner, key: Key, version: Version },
     /// Exchanges credentials and rules, and asks for the credentials of the members in `about`.
     Introduce { own: Introduction, about: Vec<NodeId> },
-    /// Like [`Compare`](Self::Compare), and also asks which members differ. From wire version 4 on.
+    /// Like [`Compare`](Self::Compare), and also asks which members differ.
     CompareBuckets { asker: Requester, salt: u64, sums: Vec<u64>, members: MemberSums },
 }
 

@@ -347,11 +347,7 @@ fn the_records_of_version_1_are_these_bytes() {
     assert_eq!(decode_content(&Key::of_source("us"), &bytes), Ok(RecordContent::Instance(Arc::new(import))));
     let link = SourceLink::Lost { since: 1_700_000_000_000 };
     let source = SourceState { source: text("us"), kind: SourceKind::Region, link, problem: text("p") };
-    let statements = [
-        ("source", Statement::Source(source)),
-        ("datacenter", Statement::Datacenter(text("eu"))),
-        ("stalls", Statement::Stalls(std::time::Duration::from_millis(400))),
-    ];
+    let statements = [("source", Statement::Source(source)), ("datacenter", Statement::Datacenter(text("eu")))];
     for (what, statement) in statements {
         let bytes = encode_statement(&statement).unwrap();
         vectors.note(what, &bytes);
@@ -426,14 +422,9 @@ fn the_parts_for_identities_are_as_released() {
 
     let attestation = Attestation { chain: vec!["leaf".into(), "issuer".into()], signature: "signed".into() };
     let rules = vec![SignedRules { json: "{}".into(), attestation: attestation.clone() }];
-    let (public, reads_rule_parts) = (*keys.public(), false);
-    let credential =
-        CredentialRecord { keys: public, attestation, id_salt: 7, nonce: 5, is_strict: true, reads_rule_parts };
-    let newer = CredentialRecord { reads_rule_parts: true, ..credential.clone() };
+    let credential = CredentialRecord { keys: *keys.public(), attestation, id_salt: 7, nonce: 5, is_strict: true };
     let encoded_rules = encode_rules(&[&rules[0]]).unwrap();
     assert_eq!(decode_rules(&encoded_rules).as_ref(), Ok(&rules));
-    vectors.note("credential", &credential.encode().unwrap());
-    assert_eq!(CredentialRecord::decode(&credential.encode().unwrap()), Ok(credential));
 
     let (live, mut set) = (record(RecordBody::Live("content".into())), SetHash::default());
     [1, 129, 300].into_iter().for_each(|version| set.insert(&live.key, (version, 0), BodyRef::Live(b"content")));
@@ -458,8 +449,8 @@ fn the_parts_for_identities_are_as_released() {
     PairKeys::new(&keys, receiver.public()).seal(crate::time::Time::from_nanos(258), &mut datagram);
     vectors.note("the same as a private datagram", &datagram);
 
-    vectors.note("credential of a member that reads parts of rules", &newer.encode().unwrap());
-    assert_eq!(CredentialRecord::decode(&newer.encode().unwrap()), Ok(newer));
+    vectors.note("credential of a member that reads parts of rules", &credential.encode().unwrap());
+    assert_eq!(CredentialRecord::decode(&credential.encode().unwrap()), Ok(credential));
     let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("shop"), &peer(), 9));
     builder.rule_parts_wanted(&RulePartsWanted { hash: 7, indexes: vec![0, 300] }).unwrap();
     builder.rule_part(&RulePart { hash: 7, index: 0, count: 1, bytes: encoded_rules }).unwrap();
@@ -475,14 +466,7 @@ fn version_3_of_values_messages_and_queries_stays() {
     use crate::messaging::HandlerReply;
 
     let (sender, topic, data) = (SenderId::of(&peer()), Arc::<str>::from("cache"), Bytes::from("data"));
-    let plain = SentMessage {
-        sender,
-        number: 300,
-        after_previous_ms: 7,
-        topic: topic.clone(),
-        data: data.clone(),
-        signature: None,
-    };
+    let plain = SentMessage { sender, number: 300, after_previous_ms: 7, topic, data: data.clone(), signature: None };
     let (keys, web) = (StartKeys::new(&[1; 32], [2; 32]), IdentityName::new("shop", "service/web"));
     let signed =
         SentMessage { signature: Some(keys.sign(Purpose::Message, &web, &plain.signed_content())), ..plain.clone() };
@@ -499,7 +483,6 @@ fn version_3_of_values_messages_and_queries_stays() {
         MessagingSection::Wanted(MessagesWanted { first: SenderId::FIRST, last: sender, uptime_ms: 9, positions }),
         MessagingSection::Dropped(8),
         MessagingSection::Leaving,
-        MessagingSection::Query { number: 4, timeout_ms: 5_000, topic, data: data.clone() },
         MessagingSection::Working(4),
         MessagingSection::PartWanted { number: 4, index: 1 },
     ];

@@ -33,9 +33,6 @@ pub(crate) struct CredentialRecord {
     pub(crate) nonce: u64,
     /// Whether the member takes only private datagrams.
     pub(crate) is_strict: bool,
-    /// Whether the member fetches and serves rules in datagrams. It is the field 2, which 0.1.3 lacks.
-    #[serde(skip)]
-    pub(crate) reads_rule_parts: bool,
 }
 
 /// Asks for parts of the rules with this hash.
@@ -71,15 +68,15 @@ impl CredentialRecord {
     pub(crate) fn encode(&self) -> Result<Bytes, WireError> {
         let mut fields = FieldsWriter::new(KIND_CREDENTIAL);
         fields.add(1, self)?;
-        fields.add_if(2, &self.reads_rule_parts.then_some(true))?;
+        // Without this field, a member of 0.1.6 would fetch the rules of this one over a stream.
+        fields.add(2, &true)?;
         fields.finish()
     }
 
     pub(crate) fn decode(content: &[u8]) -> Result<Self, WireError> {
         let mut fields = content.strip_prefix(&[KIND_CREDENTIAL]).ok_or(WireError::Invalid("credential"))?;
         let Ok((1, value)) = next_field(&mut fields) else { return Err(WireError::Invalid("credential")) };
-        let reads_rule_parts = matches!(next_field(&mut fields), Ok((2, [1])));
-        Ok(Self { reads_rule_parts, ..take_all(value, "credential")? })
+        take_all(value, "credential")
     }
 }
 

@@ -54,7 +54,7 @@ impl MemberSums {
 }
 
 impl MemberBuckets {
-    /// All members or none, which is how wire version 3 compares them.
+    /// All members or none, which is how a request without buckets compares them.
     pub(crate) fn all_if(is_all: bool) -> Self {
         Self { count: 1, chosen: if is_all { vec![0] } else { Vec::new() } }
     }

@@ -1,4 +1,4 @@
-//! What members send for messages and queries, and the content of a value's record. All of it needs wire version 3.
+//! What members send for messages and queries, and the content of a value's record.
 
 use std::sync::Arc;
 
@@ -38,8 +38,7 @@ const _: () = assert!(MESSAGE_HEAD_BYTES_MAX + MESSAGE_BYTES_MAX + Signature::BY
 /// The highest number of a message: enough for the highest rate in eight thousand years.
 const NUMBER_MAX: u64 = 1 << 48;
 
-/// The field of a member's own record which says that it has published messages. It has no content. In wire version 3,
-/// only a leave message has it.
+/// The field of a member's own record which says that it has published messages. It has no content.
 const HAS_PUBLISHED: u8 = 13;
 
 /// One start of a member.
@@ -102,12 +101,8 @@ pub(crate) enum MessagingSection {
     Dropped(u64),
     /// The sender is about to leave, and asks for a request that shows which of its messages the receiver has.
     Leaving,
-    Query {
-        number: u64,
-        timeout_ms: u32,
-        topic: Arc<str>,
-        data: Bytes,
-    },
+    /// Keeps the number 4 in use, because the position of a variant is its number. It is never sent.
+    Reserved,
     /// The handler of the query with this number still runs.
     Working(u64),
     Reply(ReplyPart),
@@ -115,7 +110,7 @@ pub(crate) enum MessagingSection {
         number: u64,
         index: u8,
     },
-    /// A query that only the start with the nonce `start` takes. It needs wire version 4.
+    /// A query that only the start with the nonce `start` takes.
     AddressedQuery {
         start: u64,
         number: u64,
@@ -203,8 +198,9 @@ impl MessagingSection {
                 let fits = |one: &LogPosition| one.highest <= NUMBER_MAX && one.gaps.len() <= GAPS_NAMED_MAX;
                 wanted.first <= wanted.last && wanted.positions.iter().all(fits)
             }
-            Self::Query { topic, data, .. } | Self::AddressedQuery { topic, data, .. } => is_valid_content(topic, data),
+            Self::AddressedQuery { topic, data, .. } => is_valid_content(topic, data),
             Self::Reply(part) => part.is_valid(),
+            Self::Reserved => false,
             Self::Dropped(_) | Self::Leaving | Self::Working(_) | Self::PartWanted { .. } => true,
         };
         if is_valid { Ok(section) } else { Err(WireError::Invalid("messaging")) }

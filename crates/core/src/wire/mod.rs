@@ -84,24 +84,14 @@ pub use statement::{decode_statement, encode_statement};
 pub use story::{Story, StoryStep, StorySubject};
 pub(crate) use swim::{SwimCodec, SwimId, SwimMessage};
 
-/// The oldest wire version that this program reads. Messages to members whose versions are not known yet are written in
-/// this version.
+/// The oldest wire version that this program reads. Every member writes it until it knows the versions of the receiver.
+/// The versions up to [`WIRE_REQUIRED`] have one encoding.
 pub const WIRE_OLDEST: u8 = 1;
+/// The wire version that every member must read. A process that announces only older ones cannot join.
+pub const WIRE_REQUIRED: u8 = 4;
 /// The newest wire version that this program reads. Only messages to members that have announced that they read this
 /// version are written in it. So members can be upgraded and downgraded one by one.
 pub const WIRE_NEWEST: u8 = 4;
-/// The first wire version that has foca's messages.
-pub(crate) const WIRE_WITH_SWIM: u8 = 2;
-/// The first wire version that has messages and queries.
-pub const WIRE_WITH_MESSAGING: u8 = 3;
-/// The first wire version that has stall figures in heartbeats.
-pub(crate) const WIRE_WITH_STALL_LISTS: u8 = 4;
-/// The first wire version that compares members by buckets.
-pub(crate) const WIRE_WITH_MEMBER_BUCKETS: u8 = 4;
-/// The first wire version in which a query names the start that it asks.
-pub(crate) const WIRE_WITH_ADDRESSED_QUERIES: u8 = 4;
-/// The first wire version in which a member announces that it publishes messages.
-pub(crate) const WIRE_WITH_PUBLISHER_MARK: u8 = 4;
 
 /// Why bytes could not be decoded, or a value could not be encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]

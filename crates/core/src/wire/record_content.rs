@@ -19,12 +19,12 @@ use crate::records::{
 
 const KIND_MEMBER: u8 = 1;
 const KIND_INSTANCE: u8 = 2;
-/// An instance with its origin. It is a kind of its own, so that members of 0.1.1 do not take it for a local one.
+/// An instance with its origin.
 const KIND_IMPORT: u8 = 3;
 pub(super) const KIND_SOURCE: u8 = 4;
 pub(super) const KIND_DATACENTER: u8 = 5;
 pub(super) const KIND_PAGE: u8 = 6;
-pub(super) const KIND_STALLS: u8 = 7;
+// Kind 7 is reserved. Some members publish it, and this one passes it on unread.
 pub(super) const KIND_CREDENTIAL: u8 = 8;
 pub(super) const KIND_VALUE: u8 = 9;
 

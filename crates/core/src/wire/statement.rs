@@ -1,12 +1,11 @@
-//! Encodes statements: the records in which a member names a source that it imports, its data centre or its stalls.
+//! Encodes statements: the records in which a member names a source that it imports or its data centre.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::page::{decode_page, encode_page};
-use super::record_content::{FieldsWriter, KIND_DATACENTER, KIND_PAGE, KIND_SOURCE, KIND_STALLS, next_field};
+use super::record_content::{FieldsWriter, KIND_DATACENTER, KIND_PAGE, KIND_SOURCE, next_field};
 use super::{WireError, split, take_all};
 use crate::records::limits::REASON_BYTES_MAX;
 use crate::records::{SourceState, Statement, check_name};
@@ -17,7 +16,6 @@ pub fn encode_statement(statement: &Statement) -> Result<Bytes, WireError> {
         Statement::Source(state) => (KIND_SOURCE, &state.source),
         Statement::Datacenter(name) => (KIND_DATACENTER, name),
         Statement::Page(page) => return encode_page(page),
-        Statement::Stalls(figure) => return encode_stalls(*figure),
     };
     let mut fields = FieldsWriter::new(kind);
     fields.add(1, name)?;
@@ -32,10 +30,8 @@ pub fn encode_statement(statement: &Statement) -> Result<Bytes, WireError> {
 /// Decodes the content of such a record. Its texts are checked, because they are shown to people.
 pub fn decode_statement(mut rest: &[u8]) -> Result<Statement, WireError> {
     let record_kind = split(&mut rest, 1, "record kind")?[0];
-    match record_kind {
-        KIND_PAGE => return decode_page(rest).map(Statement::Page),
-        KIND_STALLS => return decode_stalls(rest).map(Statement::Stalls),
-        _ => {}
+    if record_kind == KIND_PAGE {
+        return decode_page(rest).map(Statement::Page);
     }
     let (mut name, mut problem) = (Arc::<str>::default(), Arc::<str>::default());
     let (mut kind, mut link) = (None, None);
@@ -58,22 +54,6 @@ pub fn decode_statement(mut rest: &[u8]) -> Result<Statement, WireError> {
         (KIND_DATACENTER, ..) => Ok(Statement::Datacenter(name)),
         _ => Err(WireError::Invalid("statement")),
     }
-}
-
-fn encode_stalls(figure: Duration) -> Result<Bytes, WireError> {
-    let mut fields = FieldsWriter::new(KIND_STALLS);
-    fields.add(1, &u16::try_from(figure.as_millis()).unwrap_or(u16::MAX))?;
-    fields.finish()
-}
-
-fn decode_stalls(mut rest: &[u8]) -> Result<Duration, WireError> {
-    let mut millis: u16 = 0;
-    while !rest.is_empty() {
-        if let (1, value) = next_field(&mut rest)? {
-            millis = take_all(value, "stall figure")?;
-        }
-    }
-    Ok(Duration::from_millis(millis.into()))
 }
 
 #[cfg(test)]

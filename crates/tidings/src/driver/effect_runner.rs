@@ -18,7 +18,6 @@ use super::key_exchange::KeyExchange;
 use super::saved_members::MemberAddresses;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
-use crate::compat::wire::{OldMemberAction, OldMembers};
 use crate::driver::explanation::{Explanation, MissingStory};
 use crate::driver::operator;
 use crate::driver::stats::{DriverStats, HealthStats, Stats, WorkStats};
@@ -115,7 +114,6 @@ pub(super) struct EffectRunner {
     survey_answers_seen: u64,
     refused_log: Throttle,
     warned: WarningLimiter,
-    old_members: OldMembers,
     pub(super) stats: DriverStats,
 }
 
@@ -124,7 +122,6 @@ impl EffectRunner {
         let EffectRunnerParts { node, recorder, socket, streams, view, shared, answers, seal, rotation, hosts } = parts;
         Self {
             identity: shared.identity.clone().map(|identity| IdentityKeeper::new(identity, shared.saved.clone())),
-            old_members: OldMembers::new(Arc::clone(node.cluster())),
             node,
             recorder,
             output: NodeOutput::default(),
@@ -293,11 +290,6 @@ impl EffectRunner {
     pub(super) fn receive(&mut self, from: SocketAddr, bytes: &mut [u8]) {
         let now = self.shared.clock.now();
         self.rationing.note_heard(from);
-        match self.old_members.inspect(now, from, bytes, &self.node.peer(), self.keys.ring()) {
-            Some(OldMemberAction::Warn(warning)) => return self.warn(now, from, warning),
-            Some(OldMemberAction::Ask(hello)) => return self.send_as_is(from, &hello),
-            None => {}
-        }
         if self.proves_address_reused(now, from, bytes) {
             let _ = self.handle_unpublished(Input::PortClosed(from));
         }
@@ -306,11 +298,7 @@ impl EffectRunner {
         let opened = self.seal.open(bytes, |id| self.node.nonce_of(id));
         match opened {
             Ok(Opened { bytes, is_other_key }) => {
-                if let Err(error) = self.handle_quoting(Input::Datagram { from, bytes }, quote)
-                    && let Some(warning) = OldMembers::explain(from, bytes, &error)
-                {
-                    self.warn(now, from, warning);
-                }
+                let _ = self.handle_quoting(Input::Datagram { from, bytes }, quote);
                 if is_other_key {
                     self.keys.exchange_if_due(from, now);
                 }

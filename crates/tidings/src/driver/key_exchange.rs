@@ -27,7 +27,6 @@ const OLD_CONNECTIONS_END_AFTER: Duration = Duration::from_secs(1);
 /// Follows the keyring in the request with which a member sends its own change. Only the sender of a keyring is proved,
 /// so no member names another one as the author.
 const AUTHOR_MARK: u8 = 1;
-const WIRE_WITH_AUTHOR_MARK: u8 = 4;
 
 /// Changes the keyring, and exchanges it with other members over streams.
 pub(super) struct KeyExchange {
@@ -180,7 +179,7 @@ impl KeyExchange {
         let others = members.iter().filter(|member| member.state.is_present() && member.peer.id != me);
         let asks: Vec<_> = others
             .map(|member| {
-                let ask = self.exchange(member.peer.addr, is_author && member.wire.1 >= WIRE_WITH_AUTHOR_MARK);
+                let ask = self.exchange(member.peer.addr, is_author);
                 (member.peer.id, Arc::clone(&member.name), member.peer.addr, ask)
             })
             .collect();

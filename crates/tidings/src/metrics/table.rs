@@ -52,7 +52,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     ),
     // Probes, suspicions and status updates.
     counter("tidings_heartbeats_sent", "Heartbeats sent to the member that observes this one."),
-    counter("tidings_probes_sent", "Probes sent: direct, indirect and recovery probes."),
+    counter("tidings_probes_sent", "Probes sent: direct and indirect probes."),
     counter("tidings_probes_answered", "Probes that were answered."),
     counter("tidings_probes_failed", "Times that a member answered neither a probe nor its retries."),
     counter("tidings_ports_closed", "Answers that the port of a member is closed (ICMP), or has another process."),
@@ -76,7 +76,6 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     ),
     counter("tidings_suspicions_withheld", "Suspicions not raised: poor local health."),
     counter("tidings_suspicions_confirmed", "Suspicions raised by this member that a quorum confirmed."),
-    counter("tidings_recoveries", "Unreachable members of 0.1.1 that answer this one normally again."),
     counter("tidings_suspected", "Times that others suspected this member, wrongly."),
     counter("tidings_refutations", "Suspicions against this member that it refuted."),
     counter("tidings_indirect_probes_received", "Requests of other members to probe a suspect."),

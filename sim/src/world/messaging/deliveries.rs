@@ -10,7 +10,6 @@ use tidings_core::messaging::limits::MessageRetention;
 use tidings_core::messaging::{Message, Missed};
 use tidings_core::node::Node;
 use tidings_core::time::Time;
-use tidings_core::wire::WIRE_WITH_MESSAGING;
 
 use super::MessagingFigures;
 
@@ -31,8 +30,6 @@ pub(super) struct DeliveryModel {
 #[derive(Debug)]
 struct ModelSubscriber {
     began: Time,
-    /// Whether its release announces that it publishes.
-    announces: bool,
     /// The nonces of the starts that were ever in its view as publishers.
     listed: BTreeSet<u64>,
     positions: BTreeMap<SenderStart, ModelPosition>,
@@ -49,8 +46,7 @@ struct ModelPosition {
 impl DeliveryModel {
     /// Notes the events of a process. The first call for it tells when it began.
     pub(super) fn note_members(&mut self, now: Time, node: &Node, events: &[Event]) {
-        let announces = node.wire_range().1 > WIRE_WITH_MESSAGING;
-        let new = || ModelSubscriber { began: now, announces, listed: BTreeSet::new(), positions: BTreeMap::new() };
+        let new = || ModelSubscriber { began: now, listed: BTreeSet::new(), positions: BTreeMap::new() };
         let subscriber = self.subscribers.entry(node.peer().nonce).or_insert_with(new);
         for event in events {
             if let Event::MemberUp(member) | Event::MemberChanged(member) = event
@@ -98,8 +94,7 @@ impl DeliveryModel {
     pub(super) fn note_notice(&mut self, nonce: u64, missed: &Missed) -> Result<(), String> {
         // An isolation excuses no missing message: the notice about its sender must come too.
         let Some(sender) = &missed.sender else { return Ok(()) };
-        let announces = self.subscribers.get(&sender.start).is_some_and(|one| one.announces);
-        if announces && !self.published.contains_key(&(sender.id, sender.start)) {
+        if !self.published.contains_key(&(sender.id, sender.start)) {
             return Err(format!("it gets a needless notice: {} has never published", sender.name));
         }
         let subscriber = self.subscribers.get_mut(&nonce).expect("its events came first");

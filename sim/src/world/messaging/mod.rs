@@ -5,7 +5,7 @@ mod deliveries;
 mod notices;
 mod queries;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +18,6 @@ use tidings_core::messaging::limits::{MessageRetention, QUERY_TIMEOUT};
 use tidings_core::messaging::{HandlerReply, MessagingEvent, MessagingInput, MissedReason, OutgoingQuery};
 use tidings_core::node::Node;
 use tidings_core::time::Time;
-use tidings_core::wire::WIRE_WITH_MESSAGING;
 
 use super::{HostIndex, World};
 use crate::process::Process;
@@ -82,8 +81,6 @@ pub(super) struct MessagingPrograms {
     deliveries: DeliveryModel,
     notices: NoticeModel,
     queries: QueryModel,
-    /// The hosts that have ever run wire version 3. An asker may still take them to.
-    of_wire_3: BTreeSet<HostIndex>,
     /// The values that each start has set, by its nonce.
     values: BTreeMap<u64, BTreeMap<Arc<str>, Bytes>>,
     figures: MessagingFigures,
@@ -127,13 +124,12 @@ impl World {
             deliveries: DeliveryModel::default(),
             notices: NoticeModel::default(),
             queries: QueryModel::default(),
-            of_wire_3: BTreeSet::new(),
             values: BTreeMap::new(),
             figures: MessagingFigures::default(),
         }));
     }
 
-    /// Lets the program on `host` act, unless its release has no messages.
+    /// Lets the program on `host` act.
     pub(crate) fn act_messaging(&mut self, host: HostIndex, action: MessagingAction) {
         let Some(input) = self.messaging_input(host, action) else { return };
         let now = self.net.now;
@@ -150,11 +146,7 @@ impl World {
             MessagingInput::SetValue(key, data) => drop(values.insert(Arc::clone(key), data.clone())),
             MessagingInput::RemoveValue(key) => drop(values.remove(key)),
             MessagingInput::Query(query) => {
-                let unaddressed = match node.wire_range().1 {
-                    WIRE_WITH_MESSAGING => (0..self.hosts.len()).collect(),
-                    _ => programs.of_wire_3.clone(),
-                };
-                programs.queries.begin(now, node.peer().nonce, query, unaddressed);
+                programs.queries.begin(now, node.peer().nonce, query);
             }
             MessagingInput::Publish(..) | MessagingInput::Reply(..) => {}
         }
@@ -219,7 +211,6 @@ impl World {
         let me = node.peer();
         let mut replies = Vec::new();
         programs.deliveries.note_members(now, node, events);
-        programs.of_wire_3.extend((node.wire_range().1 == WIRE_WITH_MESSAGING).then_some(host));
         let MessagingPrograms { deliveries, notices, queries, figures, load, .. } = &mut **programs;
         let checked = messaging.into_iter().try_for_each(|event| match event {
             MessagingEvent::Value(_) => Ok(()),
@@ -251,9 +242,6 @@ impl World {
     }
 
     fn messaging_input(&mut self, host: HostIndex, action: MessagingAction) -> Option<MessagingInput> {
-        if !self.reads_messages(host) {
-            return None;
-        }
         let node = self.hosts[host].node.as_ref()?.as_tidings()?;
         // A program gets its member only after the first input.
         node.own_records().first()?;
@@ -279,14 +267,9 @@ impl World {
         })
     }
 
-    fn reads_messages(&self, host: HostIndex) -> bool {
-        self.node(host).and_then(Process::as_tidings).is_some_and(|node| node.wire_range().1 >= WIRE_WITH_MESSAGING)
-    }
-
     fn check_messaging(&self) -> Result<(), String> {
         let Some(programs) = &self.messaging else { return Ok(()) };
-        let readers = self.running().filter(|(host, _)| self.reads_messages(*host));
-        let readers: Vec<_> = readers.filter_map(|(host, node)| Some((host, node.as_tidings()?))).collect();
+        let readers: Vec<_> = self.running().filter_map(|(host, node)| Some((host, node.as_tidings()?))).collect();
         let nonces: Vec<_> = readers.iter().map(|(_, node)| node.peer().nonce).collect();
         let mut expected = BTreeMap::<(NodeId, &str), &Bytes>::new();
         for peer in readers.iter().map(|(_, node)| node.peer()) {

@@ -90,10 +90,9 @@ impl World {
         Ok(())
     }
 
-    /// The hosts whose release has messages, each with the nonce of its start.
+    /// The hosts that run tidings, each with the nonce of its start.
     pub(super) fn readers(&self) -> Vec<(HostIndex, u64)> {
-        let readers = self.running().filter(|(host, _)| self.reads_messages(*host));
-        readers.filter_map(|(host, node)| Some((host, node.as_tidings()?.peer().nonce))).collect()
+        self.running().filter_map(|(host, node)| Some((host, node.as_tidings()?.peer().nonce))).collect()
     }
 
     /// The subscribers that run freely, each with a known publisher from which no path leads to it; and their hosts.

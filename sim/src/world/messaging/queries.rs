@@ -23,8 +23,6 @@ pub(super) struct QueryModel {
 #[derive(Debug)]
 struct QueryHistory {
     deadline: Time,
-    /// The hosts at which the query cannot name the start, because the asker or that start has wire version 3.
-    unaddressed: BTreeSet<HostIndex>,
     /// The start that has run the handler on each host.
     runs: BTreeMap<HostIndex, Peer>,
     denied: BTreeSet<NodeId>,
@@ -39,9 +37,9 @@ struct ModelQuery {
 }
 
 impl QueryModel {
-    pub(super) fn begin(&mut self, now: Time, asker: u64, query: &OutgoingQuery, unaddressed: BTreeSet<HostIndex>) {
+    pub(super) fn begin(&mut self, now: Time, asker: u64, query: &OutgoingQuery) {
         let deadline = now + query.timeout;
-        let history = QueryHistory { deadline, unaddressed, runs: BTreeMap::new(), denied: BTreeSet::new() };
+        let history = QueryHistory { deadline, runs: BTreeMap::new(), denied: BTreeSet::new() };
         self.history.insert(query.number, history);
         let awaited = query.members.iter().copied().collect();
         self.open.insert(query.number, ModelQuery { asker, began: now, awaited });
@@ -58,11 +56,10 @@ impl QueryModel {
         let number = u64::from_le_bytes(*query.data.first_chunk().ok_or("a query has lost its data")?);
         let history = self.history.get_mut(&number).ok_or("no member has asked this query")?;
         self.latest_run = self.latest_run.max(now.since(history.deadline));
-        let is_addressed = !history.unaddressed.contains(&host);
-        if is_addressed && history.denied.contains(&me.id) {
+        if history.denied.contains(&me.id) {
             return Err(format!("its handler runs for the query {number}, whose result has denied that"));
         }
-        if history.runs.insert(host, *me).is_some_and(|before| is_addressed || before.nonce == me.nonce) {
+        if history.runs.insert(host, *me).is_some() {
             return Err(format!("its handler runs a second time for the query {number}"));
         }
         Ok(number ^ me.id.0)

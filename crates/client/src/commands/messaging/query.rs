@@ -113,7 +113,7 @@ fn outcome(answers: &[QueryAnswerJson], topic: &str, has_target: bool) -> Result
     if let Some(names) = with_result(&["failed", "busy", "forbidden"]) {
         return Err(CliFailure::new(Exit::Failed, format!("the query has failed at {names}")));
     }
-    if let Some(names) = with_result(&["no_handler", "unsupported"]).filter(|_| has_target) {
+    if let Some(names) = with_result(&["no_handler"]).filter(|_| has_target) {
         let text = format!("there is no handler for {topic:?} at {names}; tidings answer starts one");
         return Err(CliFailure::new(Exit::NotFound, text));
     }

@@ -67,14 +67,13 @@ impl Guard {
         if !self.keys.can_agree_with(&said.keys) {
             return Err((IdentityCheck::Certificate, format!("{identity} has a key that would keep nothing secret")));
         }
-        let CredentialRecord { keys, nonce, is_strict, reads_rule_parts, .. } = *said;
+        let CredentialRecord { keys, nonce, is_strict, .. } = *said;
         let record = record.clone();
         Ok(Credential {
             certified,
             keys,
             nonce,
             is_strict,
-            reads_rule_parts,
             rules_hash: None,
             is_revoked: false,
             since: now,
@@ -103,7 +102,6 @@ impl Node {
             id_salt: guard.id_salt,
             nonce: self.config.nonce,
             is_strict: guard.is_strict(),
-            reads_rule_parts: true,
         };
         let content = credential.encode().expect("a checked chain is far smaller than a record");
         self.republish_record(self.clock.now(), Key::of_credential(), RecordBody::Live(content));

@@ -1,7 +1,7 @@
 //! Fetches the rules of a member that announces other ones, and serves this member's.
 //!
 //! They travel in datagrams, part by part. A stream would need certificates that are valid by both clocks, and a member
-//! without one would go on gossiping with a revoked member. Only members of 0.1.3 are asked over a stream.
+//! without one would go on gossiping with a revoked member.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -33,17 +33,10 @@ const FETCHED_MAX: usize = 256;
 /// How many of its own earlier hashes a member remembers. Their rules need not be fetched.
 const FORMER_MAX: usize = 4;
 
-/// Minimum time between two introductions for rules, because several members announce the same ones.
-const INTRODUCE_EVERY: Duration = Duration::from_millis(50);
-
-/// The same for one identity.
-const INTRODUCE_SAME_EVERY: Duration = Duration::from_millis(300);
-
 #[derive(Default, Debug)]
 pub(super) struct RuleExchange {
     fetches: BTreeMap<IdentityName, RulesFetch>,
     fetched_at: BTreeMap<(IdentityName, u64), Time>,
-    introduced_at: BTreeMap<IdentityName, Time>,
     former: VecDeque<u64>,
     /// This member's rules as they were last served, with their hash.
     encoded: Option<(u64, Bytes)>,
@@ -76,16 +69,6 @@ impl RuleExchange {
     /// Whether a member with this hash lacks rules of this one, and has none that this one lacks.
     pub(super) fn is_outdated(&self, hash: u64) -> bool {
         hash == 0 || self.former.contains(&hash)
-    }
-
-    fn may_introduce(&mut self, now: Time, identity: &IdentityName) -> bool {
-        self.introduced_at.retain(|_, at| now.since(*at) < INTRODUCE_SAME_EVERY);
-        let is_free = !self.introduced_at.contains_key(identity)
-            && self.introduced_at.values().all(|at| now.since(*at) >= INTRODUCE_EVERY);
-        if is_free {
-            self.introduced_at.insert(identity.clone(), now);
-        }
-        is_free
     }
 
     /// Begins a fetch, or repeats its request, if it is time for that.
@@ -151,11 +134,8 @@ impl Node {
         if exchange.is_outdated(hash) {
             return;
         }
-        if credential.reads_rule_parts {
-            let wanted = exchange.request(now, identity, sender, hash);
-            wanted.inspect(|wanted| self.ask_for_rule_parts(&sender, wanted, out));
-        } else if exchange.may_introduce(now, identity) {
-            self.introduce(sender, &[], out);
+        if let Some(wanted) = exchange.request(now, identity, sender, hash) {
+            self.ask_for_rule_parts(&sender, &wanted, out);
         }
     }
 

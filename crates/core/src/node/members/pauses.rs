@@ -7,7 +7,7 @@ use crate::detector::{MeasuredStall, STALL_MIN};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
 use crate::time::Time;
-use crate::wire::{Probe, StallFigureList, WIRE_WITH_STALL_LISTS};
+use crate::wire::{Probe, StallFigureList};
 
 /// How long a member may stand still.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -63,12 +63,10 @@ impl Node {
 
     /// The stall figures that go with a probe message.
     pub(super) fn stall_figures_beside(&mut self, probe: &Probe, to: &Peer) -> Option<StallFigureList> {
-        let list = match probe {
+        match probe {
             Probe::Pong { .. } => self.detector.stalls.list_for(to.id, &self.roster),
             Probe::Heartbeat { .. } => self.detector.stalls.changed_list_for(to.id, &self.roster),
             Probe::Ping { .. } | Probe::Ask { .. } | Probe::Report { .. } => None,
-        };
-        let list = list?;
-        (self.common_wire_version(to) >= WIRE_WITH_STALL_LISTS).then_some(list)
+        }
     }
 }

@@ -146,9 +146,6 @@ impl Node {
             DetectorAction::PublishFailure { peer, finding, witnesses } => {
                 self.publish_failure(now, &peer, finding, witnesses, out);
             }
-            DetectorAction::PublishRecovery { peer, sent, answered } => {
-                self.publish_recovery(now, &peer, (sent, answered), out);
-            }
             DetectorAction::CutOff(is_cut_off) => {
                 let me = self.config.id;
                 self.members.history.add(
@@ -199,7 +196,6 @@ impl Node {
                 measurement.note_answer(now, &from, number);
             }
         }
-        self.publish_skipped_stall_record(now, &from, out);
         if let Probe::Ask { suspect, .. } = probe {
             self.contacts.ask_suspected_seed(suspect.addr, now, &mut self.rng);
         }
@@ -252,18 +248,6 @@ impl Node {
         };
         self.members.history.add(now, peer.id, Observation::FailurePublished { finding, confirmations: witnesses });
         self.publish_update(now, peer, (turn, finding, witnesses), out);
-    }
-
-    fn publish_recovery(&mut self, now: Time, peer: &Peer, (sent, answered): (u32, u32), out: &mut Outbox) {
-        let Some(entry) = self.roster.get(peer.id).filter(|entry| *entry.peer == *peer) else { return };
-        let standing = entry.status;
-        // Only a lossy member is cleared here. A silent one may answer this member while most others do not reach it.
-        // It refutes the report itself once it reaches them. With identities, a lossy one must do so too.
-        if entry.state != MemberState::Unreachable || standing.finding != Finding::Lossy || self.is_strict() {
-            return;
-        }
-        self.members.history.add(now, peer.id, Observation::RecoveryPublished { sent, answered });
-        self.publish_update(now, peer, (standing.incarnation + 1, Finding::Clear, 0), out);
     }
 
     /// Publishes a finding of this member.

@@ -1,11 +1,12 @@
 //! Connects SWIM with the rest of the node: sends its messages, and lets the detector confirm its doubts.
 
+use crate::detector::DetectorMechanism;
 use crate::effect::Outbox;
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
 use crate::swim::{OwnCondition, PERIOD, SwimActions};
 use crate::time::Time;
-use crate::wire::{SwimMessage, WIRE_WITH_SWIM};
+use crate::wire::SwimMessage;
 
 impl Node {
     /// The other members with which this one runs SWIM.
@@ -14,7 +15,7 @@ impl Node {
     }
 
     pub(in crate::node) fn tick_swim(&mut self, now: Time, out: &mut Outbox) {
-        if self.config.tuning.wire_newest >= WIRE_WITH_SWIM {
+        if self.uses(DetectorMechanism::Swim) {
             let own = self.own_condition();
             let actions = self.members.swim.tick(now, &self.own.peer.me(), &self.roster, own);
             self.run_swim_actions(now, actions, out);
@@ -43,12 +44,9 @@ impl Node {
     fn run_swim_actions(&mut self, now: Time, actions: SwimActions, out: &mut Outbox) {
         for (id, message) in actions.messages {
             let Some(to) = self.roster.get(id).map(|entry| *entry.peer) else { continue };
-            // The member may have started again with an older program since the group was formed.
-            if self.common_wire_version(&to) >= WIRE_WITH_SWIM {
-                let mut builder = self.begin_datagram_to(&to);
-                builder.swim(&message).expect("a message of foca fits a datagram");
-                self.push_gossip(&to, builder, out);
-            }
+            let mut builder = self.begin_datagram_to(&to);
+            builder.swim(&message).expect("a message of foca fits a datagram");
+            self.push_gossip(&to, builder, out);
         }
         for id in actions.to_confirm {
             self.counters.swim_confirmations += 1;

@@ -60,15 +60,18 @@ fn confirmations(nodes: &TestNodes, count: u16) -> u64 {
 }
 
 #[test]
+#[cfg(feature = "hostile")]
 fn swim_alone_finds_a_dead_member_and_the_ring_was_off() {
-    for (wire_newest, live) in [(2, 7), (1, 8)] {
+    for (has_swim, live) in [(true, 7), (false, 8)] {
         let mut nodes = cluster(8, |n, tuning| {
             without_ring(n, tuning);
-            tuning.wire_newest = wire_newest;
+            if !has_swim {
+                tuning.detector.leave_out(DetectorMechanism::Swim);
+            }
         });
         nodes.stop(8);
         nodes.run(NOTICED_WITHIN);
-        assert!((1..=7).all(|n| nodes.node(n).live_members().len() == live), "wire version {wire_newest}");
+        assert!((1..=7).all(|n| nodes.node(n).live_members().len() == live), "with SWIM: {has_swim}");
     }
 }
 
@@ -81,16 +84,6 @@ fn groups_do_not_overlap_and_merge_when_members_die() {
     (21..=80).for_each(|n| nodes.stop(n));
     nodes.run(Duration::from_secs(30));
     assert!((1..=20).all(|n| group(&nodes, n) == (1..=20).collect()));
-}
-
-#[test]
-fn a_member_of_wire_version_1_is_in_no_group_and_gets_no_message() {
-    let mut nodes = cluster(4, |n, tuning| tuning.wire_newest = if n == 2 { 1 } else { 2 });
-    nodes.run(PERIOD * 6);
-    assert_eq!([1, 2].map(|n| group(&nodes, n)), [[1, 3, 4].into(), [2].into()]);
-    let [new, old] = [1, 2].map(|n| nodes.node(n).counters());
-    assert!(new.swim_messages_received >= 6);
-    assert_eq!((old.swim_messages_received, old.other_version), (0, 0));
 }
 
 #[test]

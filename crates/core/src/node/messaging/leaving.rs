@@ -47,7 +47,7 @@ impl Node {
         } else if self.messaging.departure.is_none() {
             self.publish_message(now, "".into(), Bytes::new());
             let members = self.roster.successors().map(|(id, _)| id);
-            let unconfirmed = members.filter(|id| self.roster.is_reachable(*id) && self.reads_messages(*id)).collect();
+            let unconfirmed = members.filter(|id| self.roster.is_reachable(*id)).collect();
             let (ends_at, asks_at) = (now + SPREAD_WAIT_MAX, now + FIRST_ROUND_AFTER);
             self.messaging.departure = Some(Departure { ends_at, unconfirmed, to_ask: Vec::new(), asks_at });
         }

@@ -16,7 +16,7 @@ use crate::messaging::{Message, MessagingError, MessagingEvent, Missed, MissedRe
 use crate::node::Node;
 use crate::rate_limit::TokenBucket;
 use crate::time::Time;
-use crate::wire::{MESSAGES_ROOM, MessagingSection, SenderId, SentMessage, WIRE_WITH_MESSAGING};
+use crate::wire::{MESSAGES_ROOM, MessagingSection, SenderId, SentMessage};
 
 /// Limit on the messages that wait to be passed on. Members fetch those beyond it.
 const DUE_MAX: usize = 4_096;
@@ -108,8 +108,7 @@ impl Node {
     /// Passes some messages on. Returns whether any waited.
     pub(super) fn spread_messages(&mut self, now: Time, out: &mut Outbox) -> bool {
         let Some((until, messages)) = self.messaging.spreading.take_parcel(now) else { return false };
-        let children = self.roster.gossip_children_among(until, |entry| entry.wire_newest() >= WIRE_WITH_MESSAGING);
-        for (child, until) in children {
+        for (child, until) in self.roster.gossip_children(until) {
             self.send_section(now, child, &MessagingSection::Messages { until, messages: messages.clone() }, out);
         }
         true

@@ -29,7 +29,7 @@ use crate::messaging::log::LogMoment;
 use crate::messaging::logs::MessageLogs;
 use crate::messaging::{MessageSender, MessagingError, MessagingEvent, MessagingInput};
 use crate::time::Time;
-use crate::wire::{MessagingSection, SenderId, WIRE_WITH_MESSAGING};
+use crate::wire::{MessagingSection, SenderId};
 
 /// The state of values, messages and queries.
 #[derive(Debug)]
@@ -140,7 +140,7 @@ impl Node {
             MessagingInput::Publish(topic, data) => {
                 let is_first = !self.has_published();
                 self.publish_message(now, topic, data);
-                if is_first && self.announces_publishing() {
+                if is_first {
                     self.publish_self(now, false, out);
                     self.flush(now, out);
                 }
@@ -166,12 +166,12 @@ impl Node {
             MessagingSection::Dropped(up_to) => self.on_messages_dropped(now, SenderId::of(from), up_to),
             MessagingSection::Leaving => self.ask_sender(now, SenderId::of(from), out),
             MessagingSection::AddressedQuery { start, .. } if start != self.peer().nonce => {}
-            MessagingSection::Query { number, timeout_ms, topic, data }
-            | MessagingSection::AddressedQuery { number, timeout_ms, topic, data, .. } => {
+            MessagingSection::AddressedQuery { number, timeout_ms, topic, data, .. } => {
                 let query =
                     queries::ArrivedQuery { number, timeout: Duration::from_millis(timeout_ms.into()), topic, data };
                 self.on_query(now, from, query, out);
             }
+            MessagingSection::Reserved => {}
             MessagingSection::Working(number) => self.messaging.queries.asked.note_working(now, number, from.id),
             MessagingSection::Reply(part) => self.on_reply_part(now, SenderId::of(from), part),
             MessagingSection::PartWanted { number, index } => self.on_part_wanted(now, from, number, index, out),
@@ -214,10 +214,6 @@ impl Node {
 
     const fn own_sender(&self) -> SenderId {
         SenderId::of(&self.peer())
-    }
-
-    fn reads_messages(&self, id: NodeId) -> bool {
-        self.roster.get(id).is_some_and(|entry| entry.wire_newest() >= WIRE_WITH_MESSAGING)
     }
 
     fn name_of(&self, id: NodeId) -> Option<Arc<str>> {

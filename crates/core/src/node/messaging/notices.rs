@@ -7,11 +7,9 @@ use crate::messaging::absences::SenderStanding;
 use crate::messaging::log::MessageLog;
 use crate::messaging::{MessagingEvent, Missed, MissedReason, TopicRights};
 use crate::node::Node;
-use crate::records::{Key, Owner, RecordContent};
+use crate::records::{Key, Owner};
 use crate::time::Time;
-use crate::wire::{
-    BodyRef, Record, RecordBody, SenderId, WIRE_WITH_MESSAGING, WIRE_WITH_PUBLISHER_MARK, has_published_mark,
-};
+use crate::wire::{BodyRef, Record, RecordBody, SenderId, has_published_mark};
 
 /// An isolation gives a notice after this time. It takes about a second more to notice one.
 const ISOLATED_FOR: Duration = Duration::from_secs(2);
@@ -40,15 +38,10 @@ impl Reach {
 }
 
 impl Node {
-    /// Whether the present start of another member has announced that it publishes, or runs a release that cannot.
+    /// Whether the present start of another member has announced that it publishes.
     pub fn may_publish(&self, id: NodeId) -> bool {
-        let Some(entry) = self.roster.get(id) else { return false };
-        match entry.wire_newest() {
-            // The version is also 0 if the record is that of another start.
-            ..WIRE_WITH_MESSAGING => false,
-            WIRE_WITH_PUBLISHER_MARK.. => self.has_marked_record(Owner { id, epoch: entry.peer.epoch() }),
-            WIRE_WITH_MESSAGING => true,
-        }
+        let entry = self.roster.get(id).filter(|entry| entry.has_record());
+        entry.is_some_and(|entry| self.has_marked_record(Owner { id, epoch: entry.peer.epoch() }))
     }
 
     /// Until then, no absence of a member matters.
@@ -63,13 +56,7 @@ impl Node {
     /// Notes that the own record of a member was stored.
     pub(in crate::node) fn note_publisher(&mut self, id: NodeId) {
         let Some(record) = self.table.member_record(id) else { return };
-        let cannot_announce =
-            matches!(record.content(), Some(RecordContent::Member(said)) if said.wire.1 == WIRE_WITH_MESSAGING);
-        self.messaging.reach.has_had_publishers |= cannot_announce || has_mark(record.body_ref());
-    }
-
-    pub(in crate::node) const fn announces_publishing(&self) -> bool {
-        self.config.tuning.wire_newest >= WIRE_WITH_PUBLISHER_MARK
+        self.messaging.reach.has_had_publishers |= has_mark(record.body_ref());
     }
 
     pub(in crate::node) const fn note_gossip_for_notices(&mut self, now: Time) {

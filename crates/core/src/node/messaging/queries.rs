@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::effect::{InputError, Outbox};
+use crate::membership::roster::RosterEntry;
 use crate::membership::{NodeId, Peer};
 use crate::messaging::asked::{AskedQueries, QueryRequest};
 use crate::messaging::limits::{QUERIES_PER_SECOND, QUERY_TIMEOUT_MAX};
@@ -17,9 +18,7 @@ use crate::messaging::{
 use crate::node::Node;
 use crate::rate_limit::TokenBucket;
 use crate::time::Time;
-use crate::wire::{
-    MessagingSection, ReplyPart, SenderId, WIRE_OLDEST, WIRE_WITH_ADDRESSED_QUERIES, WIRE_WITH_MESSAGING,
-};
+use crate::wire::{MessagingSection, ReplyPart, SenderId};
 
 /// The failure of a query whose member has started again before it answered.
 const RESTARTED: &str = "the member has restarted; the handler may have run, and is not run again";
@@ -72,9 +71,10 @@ impl Node {
         query.members.dedup();
         let mut starts = Vec::new();
         for member in std::mem::take(&mut query.members) {
-            match self.why_not_asked(member) {
-                Some(error) => self.report_answer(query.number, member, Err(error)),
-                None => starts.extend(self.start_of(member)),
+            if member == self.config.id || self.roster.is_reachable(member) {
+                starts.extend(self.start_of(member));
+            } else {
+                self.report_answer(query.number, member, Err(AnswerError::Unreachable));
             }
         }
         self.messaging.queries.asked.begin(now, query, starts);
@@ -91,8 +91,9 @@ impl Node {
             self.report_answer(number, to.id, Err(AnswerError::Failed(RESTARTED.into())));
             return true;
         }
-        for section in sections {
-            if let Some(section) = self.in_wire_version_of(to.id, section) {
+        // A member is asked only once its record has arrived. Until then, the attempts are left out.
+        if self.roster.get(to.id).is_none_or(RosterEntry::has_record) {
+            for section in sections {
                 self.send_about_query(now, to.id, section, out);
             }
         }
@@ -165,30 +166,6 @@ impl Node {
             Some(self.own_sender())
         } else {
             self.nonce_of(id).map(|nonce| SenderId { id, nonce })
-        }
-    }
-
-    /// A member of wire version 3 reads no addressee. `None` while the version of the member is unknown.
-    fn in_wire_version_of(&self, member: NodeId, section: MessagingSection) -> Option<MessagingSection> {
-        let own = self.config.tuning.wire_newest;
-        match (self.roster.get(member).map_or(own, |entry| entry.wire_newest().min(own)), section) {
-            (..WIRE_WITH_MESSAGING, _) => None,
-            (version, MessagingSection::AddressedQuery { number, timeout_ms, topic, data, .. })
-                if version < WIRE_WITH_ADDRESSED_QUERIES =>
-            {
-                Some(MessagingSection::Query { number, timeout_ms, topic, data })
-            }
-            (_, section) => Some(section),
-        }
-    }
-
-    fn why_not_asked(&self, member: NodeId) -> Option<AnswerError> {
-        match self.roster.get(member) {
-            _ if member == self.config.id => None,
-            Some(entry) if (WIRE_OLDEST..WIRE_WITH_MESSAGING).contains(&entry.wire_newest()) => {
-                Some(AnswerError::Unsupported)
-            }
-            _ => (!self.roster.is_reachable(member)).then_some(AnswerError::Unreachable),
         }
     }
 

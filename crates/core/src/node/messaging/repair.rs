@@ -106,14 +106,10 @@ impl Node {
             RepairPartner::Known(id) => Some(id),
             RepairPartner::Successor => {
                 let mut successors = self.roster.successors().map(|(id, _)| id);
-                successors.find(|id| self.roster.is_reachable(*id) && self.reads_messages(*id))
+                successors.find(|id| self.roster.is_reachable(*id))
             }
             RepairPartner::Random if reachable == 0 => None,
-            RepairPartner::Random => {
-                let first = self.rng.random_range(0..reachable);
-                let mut members = (first..reachable).chain(0..first).filter_map(|nth| self.roster.nth_reachable(nth));
-                members.find(|id| self.reads_messages(*id))
-            }
+            RepairPartner::Random => self.roster.nth_reachable(self.rng.random_range(0..reachable)),
         }
     }
 

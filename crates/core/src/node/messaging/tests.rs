@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
-
 use crate::effect::{Event, Input};
-use crate::membership::NodeId;
 use crate::messaging::limits::{
     ALL_VALUES_BYTES_MAX, MESSAGES_PER_SECOND, MessageRetention, VALUE_BYTES_MAX, VALUES_MAX,
 };
-use crate::messaging::{AnswerError, MessagingError, MessagingEvent, MessagingInput, MissedReason, OutgoingQuery};
+use crate::messaging::{MessagingError, MessagingEvent, MessagingInput, MissedReason};
 use crate::node::tests::{TestNodes, addr, config};
 use crate::records::Instance;
 
@@ -58,26 +55,6 @@ fn a_message_costs_one_datagram_for_each_member() {
     publish(&mut nodes, 5, "a");
     assert_eq!(datagrams_for_messaging(&nodes, 12), 11);
     assert!((1..=12).all(|n| received(&nodes, n) == ["a"]));
-}
-
-#[test]
-fn the_tree_leaves_out_members_of_an_earlier_release_and_a_query_names_them_at_once() {
-    let mut nodes = TestNodes::joined(1);
-    for n in 2..=12 {
-        let mut config = config(n, 1, &[1]);
-        if n % 2 == 0 {
-            config.tuning.wire_newest = crate::wire::WIRE_WITH_MESSAGING - 1;
-        }
-        nodes.start(config);
-        nodes.run(SECOND / 10);
-    }
-    publish(&mut nodes, 1, "a");
-    assert!((1..=12).all(|n| received(&nodes, n).len() == usize::from(n % 2)));
-    let query =
-        OutgoingQuery { number: 1, members: vec![NodeId(2)], topic: "t".into(), data: Bytes::new(), timeout: SECOND };
-    give(&mut nodes, 1, MessagingInput::Query(query)).expect("a valid query");
-    let last = nodes.messaging_events_of(1).last();
-    assert!(matches!(last, Some(MessagingEvent::Answer(answer)) if answer.result == Err(AnswerError::Unsupported)));
 }
 
 #[test]
@@ -137,17 +114,12 @@ fn a_leave_waits_for_the_messages_and_only_a_crash_gives_a_notice() {
 }
 
 #[test]
-fn the_crash_of_a_member_that_never_published_gives_a_notice_only_in_wire_version_3() {
-    for (wire, notices) in [(crate::wire::WIRE_NEWEST, 0), (crate::wire::WIRE_WITH_MESSAGING, 1)] {
-        let mut nodes = TestNodes::joined(3);
-        let mut config = config(4, 1, &[1]);
-        config.tuning.wire_newest = wire;
-        nodes.start(config);
-        nodes.run(SECOND);
-        nodes.stop(4);
-        nodes.run(60 * SECOND);
-        assert_eq!(received(&nodes, 1).len(), notices);
-    }
+fn the_crash_of_a_member_that_never_published_gives_no_notice() {
+    let mut nodes = TestNodes::joined(4);
+    nodes.run(SECOND);
+    nodes.stop(4);
+    nodes.run(60 * SECOND);
+    assert_eq!(received(&nodes, 1).len(), 0);
 }
 
 fn has_lasting_notice(nodes: &TestNodes, n: u16) -> bool {

@@ -1,6 +1,5 @@
 //! This member itself: its id, its join, its records, what others report about it, and its drain.
 
-mod compat;
 pub(super) mod drain;
 #[cfg(test)]
 mod drain_tests;
@@ -13,7 +12,6 @@ mod tag_tests;
 
 use super::Config;
 use crate::time::Time;
-use compat::stall_record::StallRecord;
 
 #[derive(Debug)]
 pub(super) struct OwnState {
@@ -22,7 +20,6 @@ pub(super) struct OwnState {
     pub(super) notices: drain::Notices,
     status: status::OwnStatus,
     records: records::OwnRecords,
-    stall_record: StallRecord,
 }
 
 impl OwnState {
@@ -33,7 +30,6 @@ impl OwnState {
             notices: drain::Notices::default(),
             status: status::OwnStatus::new(&peer.me(), now),
             records: records::OwnRecords::new(now),
-            stall_record: StallRecord::default(),
             peer,
         }
     }

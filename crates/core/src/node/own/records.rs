@@ -230,8 +230,7 @@ impl Node {
             restart: if has_left { RestartPhase::None } else { self.own.records.restart },
         };
         let bytes = encode_member(&record).expect("a member record of checked parts is small");
-        let is_marked = self.has_published() && (has_left || self.announces_publishing());
-        let bytes = if is_marked { with_published_mark(&bytes) } else { bytes };
+        let bytes = if self.has_published() { with_published_mark(&bytes) } else { bytes };
         self.publish_change(now, Key::member(), RecordBody::Live(bytes), out);
         self.reports.report_self(now, me, record, out);
     }

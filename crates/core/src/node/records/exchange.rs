@@ -15,14 +15,11 @@ use crate::identity::IdentityCheck;
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::node::guard::UNPROVEN;
-use crate::records::anti_entropy::{
-    AntiEntropyStep, DELTA_BYTES_MAX, GAP_MAX, PAGE_BYTES_MAX, ROUNDS_MAX, delta_bytes, is_bulk, plan_exchange,
-};
+use crate::records::anti_entropy::{AntiEntropyStep, GAP_MAX, PAGE_BYTES_MAX, ROUNDS_MAX, delta_bytes, plan_exchange};
 use crate::time::Time;
 use crate::wire::{
     Delta, DeltaRequest, Differences, FrameRequest, FrameResponse, MemberBuckets, MemberSums, OwnerDigest, Record,
-    RecordBody, WIRE_OLDEST, WIRE_WITH_MEMBER_BUCKETS, content_hash, decode_answer, decode_ask, encode_answer,
-    encode_ask,
+    RecordBody, content_hash, decode_answer, decode_ask, encode_answer, encode_ask,
 };
 
 /// If anti-entropy brings at most this many records, they are also passed on as rumors. Otherwise the other members get
@@ -64,12 +61,8 @@ impl Node {
             return;
         }
         let sums = self.table.salted_buckets(salt).to_vec();
-        let ask = if self.common_wire_version(&with) >= WIRE_WITH_MEMBER_BUCKETS {
-            let members = MemberSums::new(self.roster.len(), self.responder().member_fingerprints());
-            FrameRequest::CompareBuckets { asker: self.peer(), salt, sums, members }
-        } else {
-            FrameRequest::Compare { asker: self.peer(), salt, sums, members: self.members_fingerprint() }
-        };
+        let members = MemberSums::new(self.roster.len(), self.responder().member_fingerprints());
+        let ask = FrameRequest::CompareBuckets { asker: self.peer(), salt, sums, members };
         if self.send_request(with, &ask, OpenRequest::Compare { with, salt }, out) {
             self.counters.anti_entropy_exchanges += 1;
             self.records.sync.begin(with.id);
@@ -281,7 +274,7 @@ impl Node {
                 if let Some(known) = own.map(|want| want.since).max() {
                     self.on_own_version(now, known, out);
                 }
-                FrameResponse::Traded { deltas: self.wanted_deltas(now, &asker, want) }
+                FrameResponse::Traded { deltas: self.responder().deltas(&want, PAGE_BYTES_MAX) }
             }
             FrameRequest::Content { asker, owner, key, version } => {
                 self.add_requester(now, from, asker, out);
@@ -289,19 +282,6 @@ impl Node {
             }
             FrameRequest::Introduce { own, about } => self.answer_introduction(now, own, &about, out),
         }
-    }
-
-    /// A page of the records that `asker` wants.
-    fn wanted_deltas(&mut self, now: Time, asker: &Peer, mut want: Vec<DeltaRequest>) -> Vec<Delta> {
-        if self.common_wire_version(asker) > WIRE_OLDEST {
-            return self.responder().deltas(&want, PAGE_BYTES_MAX);
-        }
-        let wants_bulk = want.iter().any(|want| is_bulk(&self.table, want));
-        if wants_bulk && !self.limits.take_version_1_page(now, self.table.live_len()) {
-            want.retain(|want| !is_bulk(&self.table, want));
-        }
-        // A member of wire version 1 does not ask again for the owners that did not fit, so it gets large pages.
-        self.responder().deltas(&want, DELTA_BYTES_MAX)
     }
 
     pub(in crate::node) fn responder(&self) -> Responder<'_> {
@@ -388,11 +368,6 @@ impl Node {
                 | OpenRequest::PullRest { with, .. },
                 _,
             ) => self.on_pull_failure(now, with),
-            (OpenRequest::Compare { with, salt }, Some(FrameResponse::Differs { buckets, digests, members })) => {
-                let member_buckets = MemberBuckets::all_if(members.is_some());
-                let members = members.unwrap_or_default();
-                self.on_differences(now, with, salt, Differences { buckets, digests, member_buckets, members }, out);
-            }
             (OpenRequest::Compare { with, salt }, Some(FrameResponse::BucketsDiffer(differences))) => {
                 self.on_differences(now, with, salt, differences, out);
             }

@@ -15,7 +15,6 @@ impl Node {
             Some(_) => {}
             None if key.is_member() => self.note_publisher(owner),
             None if key.value_key().is_some() => self.note_value_record(owner, key),
-            None if key.is_of_stalls() => self.note_stall_record(owner),
             None if !key.is_of_source() || !self.has_right(owner, IdentityRight::Import) => {}
             None => self.reports.imports.note_record(owner, key),
         }

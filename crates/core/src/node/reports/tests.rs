@@ -145,7 +145,7 @@ fn own_record(peer: &Peer) -> RecordBody {
         name: Arc::from("other"),
         zone: Arc::from(""),
         addresses: Vec::new(),
-        wire: (1, 1),
+        wire: (1, 4),
         software: Arc::from("0"),
         has_left: false,
         tags: Default::default(),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::message::{OperatorRequest, WIRE_WITH_OPERATOR, decode, encode};
+use super::message::{OperatorRequest, decode, encode};
 use super::{AskingClient, NotedChange, OwnerError, OwnerRefusal, OwnerRefusalKind};
 use super::{ChangedInstance, MemberSettings, OperatorAnswer, OperatorChange, OperatorDesk, OperatorSubject};
 use crate::driver::DriverCommand;
@@ -164,11 +164,9 @@ pub(crate) async fn exchange(
 }
 
 fn check_can_answer(member: &Member) -> Result<(), OwnerError> {
-    let name = Arc::clone(&member.name);
     match member.state {
-        MemberState::Reachable | MemberState::Suspect if member.wire.1 >= WIRE_WITH_OPERATOR => Ok(()),
-        MemberState::Reachable | MemberState::Suspect => Err(OwnerError::TooOld(name)),
-        state => Err(OwnerError::Absent { name, state }),
+        MemberState::Reachable | MemberState::Suspect => Ok(()),
+        state => Err(OwnerError::Absent { name: Arc::clone(&member.name), state }),
     }
 }
 

@@ -25,9 +25,6 @@ pub enum OwnerError {
         /// Its state.
         state: MemberState,
     },
-    /// The member with this name was not asked, because it does not read such requests.
-    #[error("{0} runs a version that takes no requests of other members; upgrade it, or ask at its own HTTP address")]
-    TooOld(Arc<str>),
     /// The member with this name did not answer. It may have got the request.
     #[error("{0} did not answer; see whether the request has had its effect, and try again")]
     Silent(Arc<str>),

@@ -20,9 +20,6 @@ const OPERATOR_BYTE: u8 = 0x6f;
 /// The most bytes of a request or an answer.
 const MESSAGE_BYTES_MAX: usize = 256 * 1024;
 
-/// The first wire version whose members read these requests.
-pub(super) const WIRE_WITH_OPERATOR: u8 = 2;
-
 /// An [`InstanceChange`] on the wire. Times are spans, because the clocks of two members differ.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -6,7 +6,6 @@ mod streams;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use super::Guard;
 use crate::effect::Outbox;
@@ -14,7 +13,6 @@ use crate::identity::pair::PairKeys;
 use crate::identity::{Attestation, SignedRules};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
-use crate::records::Statement;
 use crate::records::anti_entropy::DELTA_BYTES_MAX;
 use crate::wire::Delta;
 
@@ -57,7 +55,7 @@ pub enum Lie {
     FalseReport,
     /// Says that the victim is reachable.
     FalseRefutation,
-    /// Says that its own machine stalls for an hour.
+    /// Says that its own machine has the longest stalls that a list can name.
     FalseStalls,
     /// Sends [`Liar::rules`].
     SelfSignedRules,
@@ -144,9 +142,7 @@ impl Liar {
             }
             Lie::ForgedDatagram => reports::forge_datagram(node, &peer?, out),
             Lie::FalseReport | Lie::FalseRefutation => reports::report(node, lie, victim, out)?,
-            Lie::FalseStalls => {
-                node.state(node.clock.now(), &Statement::Stalls(Duration::from_secs(3_600)), out).ok()?;
-            }
+            Lie::FalseStalls => reports::claim_stalls(node, out),
             Lie::SelfSignedRules => streams::give_rules(self.rules.clone()?, node, out),
         }
         Some(())

@@ -34,8 +34,7 @@ impl Liar {
         };
         let keys = *guard.keys.public();
         let is_strict = true;
-        let reads_rule_parts = true;
-        let credential = CredentialRecord { keys, attestation, id_salt, nonce, is_strict, reads_rule_parts };
+        let credential = CredentialRecord { keys, attestation, id_salt, nonce, is_strict };
         let mut contents =
             vec![(Key::of_credential(), credential.encode().ok()?), (Key::member(), encode_member(&member).ok()?)];
         if is_self_made {

@@ -8,7 +8,7 @@ use crate::identity::pair::{PairKeys, gossip_header};
 use crate::membership::status_update::{Finding, INCARNATION_MAX, StatusUpdate};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
-use crate::wire::{DatagramBuilder, DatagramKind, Header, Probe, Section, Sections};
+use crate::wire::{DatagramBuilder, DatagramKind, Header, Probe, Section, Sections, StallFigureList};
 
 const FAILURES: [Finding; 5] = [Finding::Silent, Finding::Refused, Finding::Lossy, Finding::Down, Finding::Forgotten];
 
@@ -51,6 +51,13 @@ pub(super) fn report(node: &mut Node, lie: Lie, subject: NodeId, out: &mut Outbo
         node.send_updates(&to, 0, &[update], out);
     }
     Some(())
+}
+
+pub(super) fn claim_stalls(node: &mut Node, out: &mut Outbox) {
+    let list = StallFigureList { successors: StallFigureList::checksum([].into_iter()), steps: vec![u8::MAX] };
+    for to in audience(node) {
+        node.send(&to, out, |builder| builder.stall_figures(&list));
+    }
 }
 
 /// Sends the datagram in clear, and with the only keys that the liar has.

@@ -1,3 +1,0 @@
-//! What the detector does only for members of earlier releases.
-
-pub(super) mod recovery;
