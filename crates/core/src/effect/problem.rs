@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::membership::{Epoch, NodeId};
 use crate::records::Version;
+use crate::wire::{WIRE_OLDEST, WIRE_REQUIRED};
 
 /// A problem that an operator should know of. The same problem with the same sender is reported once a minute at most.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, thiserror::Error)]
@@ -19,12 +20,12 @@ pub enum Warning {
         /// The tag of this member's cluster.
         ours: u32,
     },
-    /// A process speaks none of the wire versions that this member speaks.
+    /// A process is too old to join, or speaks none of the wire versions that this member speaks.
     #[error("{from} {}", wire_mismatch(*theirs, *ours))]
     WireVersion {
         /// The address that the datagram came from.
         from: SocketAddr,
-        /// The oldest and newest version that the sender speaks. Version 0 is the format of the release 0.1.0.
+        /// The oldest and newest version that the sender speaks.
         theirs: (u8, u8),
         /// The oldest and newest version that this member speaks.
         ours: (u8, u8),
@@ -96,14 +97,25 @@ pub enum Warning {
         /// The epoch that this member has now.
         taken: Epoch,
     },
+    /// Other members have admitted a member that this one would refuse as too old. It stays a member, but messages,
+    /// queries and shared instances may not work with it.
+    #[error("the member {name:?} at {addr} {TOO_OLD}; {UPGRADE_ADVICE}")]
+    MemberTooOld {
+        /// The name of the old member.
+        name: Arc<str>,
+        /// The address of the old member.
+        addr: SocketAddr,
+    },
 }
 
+const TOO_OLD: &str = "runs tidings 0.1.4 or older, which is too old for this release";
+const UPGRADE_ADVICE: &str = "upgrade that member to 0.1.6 first, as docs/reference/upgrade-notes.md describes";
+
 fn wire_mismatch(theirs: (u8, u8), ours: (u8, u8)) -> String {
-    match theirs {
-        (0, 0) => "runs the release 0.1.0, which cannot be in one cluster with later ones; stop all its members, and \
-                   start them with this version"
-            .to_owned(),
-        _ => format!("speaks wire versions {theirs:?}, we speak {ours:?}"),
+    if (WIRE_OLDEST..WIRE_REQUIRED).contains(&theirs.1) {
+        format!("{TOO_OLD}, and is refused; {UPGRADE_ADVICE}")
+    } else {
+        format!("speaks wire versions {theirs:?}, we speak {ours:?}")
     }
 }
 

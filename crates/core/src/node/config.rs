@@ -18,7 +18,7 @@ pub struct Tuning {
     /// production. The simulator uses more, so that short runs cover what takes hours.
     pub forget_faster: u32,
     /// The newest wire version that the node speaks. The simulator pretends that there is one more, to rehearse an
-    /// upgrade.
+    /// upgrade. Other members refuse a node that announces less than [`WIRE_REQUIRED`](crate::wire::WIRE_REQUIRED).
     pub wire_newest: u8,
 }
 

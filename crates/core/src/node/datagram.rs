@@ -14,8 +14,8 @@ use crate::records::{Key, Owner};
 use crate::time::Time;
 use crate::wire::{
     DatagramBuilder, DatagramKind, DatagramRefusal, Fingerprints, HEADER_BYTES, Header, Hello, MEMBERS_BYTES, Record,
-    RefusalReason, SIGNATURE_SECTION_BYTES, Section, Sections, WIRE_OLDEST, WireError, had_room_for_rules_hash,
-    members_within,
+    RefusalReason, SIGNATURE_SECTION_BYTES, Section, Sections, WIRE_OLDEST, WIRE_REQUIRED, WireError,
+    had_room_for_rules_hash, members_within,
 };
 
 /// A member that appeared at least this long ago is assumed to know what the others know.
@@ -273,6 +273,7 @@ impl Node {
             self.counters.hellos_limited += 1;
             return Err(InputError::NotAccepted("too many hellos"));
         }
+        self.refuse_if_too_old(now, from, header, &hello, out)?;
         if header.sender == self.config.id && !header.is_from(&self.peer()) {
             let rival = Peer { addr: from, ..hello.peer(header) };
             let me = self.peer();
@@ -308,11 +309,15 @@ impl Node {
         out: &mut Outbox,
     ) -> Result<(), InputError> {
         let hello = self.read_hello(body)?;
+        let is_reported = self.contacts.is_reported(from);
         let Some(HelloAnswer { rtt }) = self.contacts.take_answer(from, hello.cookie, now) else {
             self.counters.hello_answers_unexpected += 1;
             return Err(InputError::NotAccepted("an answer without a question"));
         };
         self.counters.hellos_answered += 1;
+        if !is_reported {
+            self.refuse_if_too_old(now, from, header, &hello, out)?;
+        }
         if hello.addr != from {
             self.contacts.note_alias(from);
         }
@@ -342,6 +347,25 @@ impl Node {
             self.detector.note_hello_rtt(now, peer.id, rtt);
         }
         Ok(())
+    }
+
+    /// Refuses the sender of a Hello or of its answer if it is too old, unless the cluster has admitted it already. If
+    /// only some members listed it, their views would differ for ever.
+    fn refuse_if_too_old(
+        &mut self,
+        now: Time,
+        from: SocketAddr,
+        header: &Header,
+        hello: &Hello,
+        out: &mut Outbox,
+    ) -> Result<(), InputError> {
+        if hello.wire.1 >= WIRE_REQUIRED || self.nonce_of(header.sender) == Some(header.nonce) {
+            return Ok(());
+        }
+        self.counters.other_version += 1;
+        self.send_refusal(now, from, RefusalReason::Version, out);
+        self.warn(now, from, Warning::WireVersion { from, theirs: hello.wire, ours: self.wire_range() }, out);
+        Err(InputError::NotAccepted("a member that is too old"))
     }
 
     fn read_hello(&mut self, body: &[u8]) -> Result<Hello, InputError> {
@@ -384,7 +408,9 @@ impl Node {
         }
         self.counters.refusals_sent += 1;
         let mut builder = self.begin_datagram(DatagramKind::Refusal);
-        builder.refusal(&DatagramRefusal { reason, wire: self.wire_range() }).expect("a refusal fits a datagram");
+        // The receiver logs this range beside its own, so it leaves out the versions that are not enough to join.
+        let wire = (WIRE_REQUIRED, self.config.tuning.wire_newest);
+        builder.refusal(&DatagramRefusal { reason, wire }).expect("a refusal fits a datagram");
         out.datagrams.push(Datagram { to, nonce: None, bytes: builder.finish() });
     }
 

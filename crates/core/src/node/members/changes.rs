@@ -108,13 +108,15 @@ impl Node {
         let is_unknown = self.is_ready() && peer.id != self.config.id && self.roster.get(peer.id).is_none();
         let must_answer = is_unknown && (is_doubtful || self.may_be_replayed(now, &peer));
         if !must_answer {
-            self.add_reported(now, peer, false, out);
-        } else if is_doubtful || self.roster.has_tombstone(peer.id, peer.generation) {
+            return self.add_reported(now, peer, false, out);
+        }
+        if is_doubtful || self.roster.has_tombstone(peer.id, peer.generation) {
             self.contacts.ask(peer.addr, now, &mut self.rng);
         } else {
             // Nothing suggests that it has ended, and it gets no calls from here until it answers.
             self.contacts.ask_without_backoff(peer.addr, now, &mut self.rng);
         }
+        self.contacts.note_reported(peer.addr);
     }
 
     /// Whether a member is not present, or was away until a short while ago. A member that this one found when it
