@@ -40,7 +40,6 @@ mod acquaintance;
 pub mod agents;
 pub mod compare;
 #[doc(hidden)]
-pub mod compat;
 mod dead_members;
 pub mod experiment;
 pub mod fault;
@@ -55,7 +54,6 @@ pub mod link;
 #[cfg(test)]
 mod mechanisms;
 pub mod missing_members;
-mod nullable_figures;
 pub mod oracle;
 pub mod playground;
 pub mod process;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::scenario::{Expect, ModeName, Scenario, ScenarioError, about, first_sentence};
-use crate::{compat, text_file};
+use crate::text_file;
 
 /// Maximum number of members of a short scenario, which takes about a second to run. The next two constants limit its
 /// duration, and the instances that a member registers at a time.
@@ -166,7 +166,6 @@ pub const LIBRARY: &[(&str, &str)] = &[
 
 /// The text of a scenario of the library.
 pub fn text(name: &str) -> Option<&'static str> {
-    let name = compat::names::scenario(name);
     LIBRARY.iter().find(|(other, _)| *other == name).map(|(_, text)| *text)
 }
 

@@ -30,8 +30,9 @@ use tidings_sim::report::{Summary, run_seed, run_seeds};
 use tidings_sim::run::{PhaseTimer, RunOptions, RunSummary, run};
 use tidings_sim::scenario::Scenario;
 use tidings_sim::scenario::limits::SCENARIO_HOSTS_MAX;
+use tidings_sim::scenario::warnings::scenario_warnings;
 use tidings_sim::sweep::{self, Axis, RUNS_MAX};
-use tidings_sim::{HostSoftware, agents, compat, library, oracle};
+use tidings_sim::{HostSoftware, agents, library, oracle};
 
 /// Simulate a tidings cluster, and the faults that it may meet, in simulated time.
 ///
@@ -337,7 +338,7 @@ fn list_command(name: Option<&str>) -> Result<bool, CommandFailure> {
 
 /// Warns of the settings in the text of a scenario and on the command line that are not used as they were given.
 fn warn_of_settings(scenario: &str, axes: &[Axis]) {
-    for warning in compat::names::setting_warnings(scenario, axes) {
+    for warning in scenario_warnings(scenario, axes) {
         eprintln!("tidings-sim: warning: {warning}");
     }
 }

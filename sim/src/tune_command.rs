@@ -11,7 +11,7 @@ use tidings_sim::scenario::Scenario;
 use tidings_sim::sweep::{self, Axis};
 use tidings_sim::tune::{self, EjectionRate, Pauses, TuneQuestion, TuneRequirements, TuneWorld, WishRanking};
 use tidings_sim::units::{Rate, Share, Span};
-use tidings_sim::{compat, html, library, text_file};
+use tidings_sim::{html, library, text_file};
 
 use crate::{CommandFailure, warn_of_settings};
 
@@ -142,7 +142,7 @@ pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     let is_over = || begin.elapsed() >= args.time_max.0;
     let advice = tune::advise(&question, io::stderr().is_terminal(), &is_over).map_err(CommandFailure::Wrong)?;
     if let Some(path) = &args.out {
-        fs::write(path, compat::results::advice_with_old_keys(&advice).to_string())?;
+        fs::write(path, serde_json::json!(advice).to_string())?;
     }
     if let Some(path) = &args.html {
         fs::write(path, html::advice_page(&advice))?;

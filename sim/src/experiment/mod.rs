@@ -256,7 +256,6 @@ pub const ALL: &[Experiment] = &[
 /// # Errors
 /// If there is no experiment with this name. The error lists the names of all experiments.
 pub fn named(name: &str) -> Result<Vec<&'static Experiment>, String> {
-    let name = crate::compat::names::experiment(name);
     let chosen: Vec<_> = ALL.iter().filter(|experiment| name == "all" || experiment.name == name).collect();
     if chosen.is_empty() {
         let names: Vec<&str> = ALL.iter().map(|experiment| experiment.name).collect();

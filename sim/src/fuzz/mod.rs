@@ -160,13 +160,8 @@ pub struct FuzzTrial {
     pub is_long: bool,
 }
 
-/// Runs the random scenarios of `seeds` seeds, beginning with `from`, on all cores. `shows` enables a progress bar on
-/// standard error.
-pub fn run_trials(from: u64, seeds: u64, without: &[FaultKind], shows: bool) -> Vec<FuzzTrial> {
-    run_drawn(from, seeds, |seed| draw(seed, without), shows)
-}
-
-/// Like [`run_trials`], with the scenarios that `draw` gives for the seeds.
+/// Runs the scenarios that `draw` gives for `seeds` seeds, beginning with `from`, on all cores. `shows` enables a
+/// progress bar on standard error.
 pub fn run_drawn(from: u64, seeds: u64, draw: impl Fn(u64) -> Scenario + Sync, shows: bool) -> Vec<FuzzTrial> {
     let bar = progress(seeds, shows);
     let seeds: Vec<u64> = (0..seeds).map(|index| from.wrapping_add(index)).collect();
@@ -179,16 +174,8 @@ pub fn run_drawn(from: u64, seeds: u64, draw: impl Fn(u64) -> Scenario + Sync, s
     seeds.into_par_iter().progress_with(bar).map(trial).collect()
 }
 
-/// Reduces the random scenario of a failing seed, and writes it to a file in `dir`. Returns the failure and the command
+/// Reduces a scenario that fails with this seed, and writes it to a file in `dir`. Returns the failure and the command
 /// that replays it.
-///
-/// # Errors
-/// If the file cannot be written.
-pub fn write_reduced(seed: u64, without: &[FaultKind], dir: &Path) -> io::Result<String> {
-    write_shrunk(&draw(seed, without), seed, dir)
-}
-
-/// Like [`write_reduced`], for any scenario that fails with this seed.
 ///
 /// # Errors
 /// If the file cannot be written.
@@ -199,11 +186,6 @@ pub fn write_shrunk(scenario: &Scenario, seed: u64, dir: &Path) -> io::Result<St
     fs::write(&path, file(&scenario, &outcome, &name.to_string()))?;
     let failure = outcome.failures.first().map_or("", String::as_str);
     Ok(format!("FAILED seed {seed}: {failure}\n  replay: tidings-sim run {name} --seed {seed}"))
-}
-
-/// Like [`draw`], and the members have identities.
-pub fn draw_with_identities(seed: u64, without: &[FaultKind]) -> Scenario {
-    with_identities(draw(seed, without))
 }
 
 /// Gives the members of a scenario identities.

@@ -5,6 +5,7 @@ mod result_file;
 mod runs;
 mod timeline;
 mod trade_off;
+mod unversioned_tune;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -15,12 +16,13 @@ use serde::Deserialize;
 use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::glossary::meaning;
 use crate::sweep::{Mean, SHOWN, SweepResult, fault_table, in_words};
-use crate::tune::{TuneAdvice, TuneFile, TuneRow};
+use crate::tune::TuneAdvice;
 use result_file::ResultText;
 use runs::RunComparison;
 
 pub use result_file::ResultFile;
 pub use runs::RunResult;
+pub use unversioned_tune::{TuneFile, TuneRow};
 
 /// The part of a sweep's row that the HTML page shows.
 #[derive(Debug, Deserialize)]
@@ -87,7 +89,7 @@ fn sections(results: &[(String, ResultFile)]) -> String {
     let (mut runs, mut body) = (Vec::new(), String::new());
     for (name, result) in results {
         match result {
-            ResultFile::Run(run) => runs.push((name.as_str(), run)),
+            ResultFile::Run(run) => runs.push((name.as_str(), &**run)),
             ResultFile::Sweep(rows) => body += &sweep_section(name, rows),
             ResultFile::Tune(file) => body += &tune_section(name, file),
         }

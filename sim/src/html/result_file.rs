@@ -8,10 +8,9 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
-use super::{RunResult, SweepRow};
-use crate::compat;
+use super::{RunResult, SweepRow, TuneFile};
 use crate::text_file::{self, RESULT_MIB_MAX, TEXT_MIB_MAX};
-use crate::tune::{TuneAdvice, TuneFile};
+use crate::tune::TuneAdvice;
 
 /// Maximum size of a result of `tune`, in MiB. It may contain a scenario.
 const TUNE_MIB_MAX: u64 = 2 * TEXT_MIB_MAX;
@@ -19,24 +18,13 @@ const TUNE_MIB_MAX: u64 = 2 * TEXT_MIB_MAX;
 /// The contents of a file with results.
 #[derive(Debug, Deserialize)]
 #[serde(untagged, expecting = "this is no result of `run --result`, `sweep --format json` or `tune --out`")]
-#[expect(clippy::large_enum_variant, reason = "a box would change a released type")]
 pub enum ResultFile {
     /// One run, written by `run --result`.
-    Run(RunResult),
+    Run(Box<RunResult>),
     /// A sweep, written by `sweep --format json`.
     Sweep(Vec<SweepRow>),
     /// A search for settings, written by `tune --out`.
     Tune(TuneFile),
-}
-
-impl ResultFile {
-    /// Reads a file with results. Returns its path without the extension, and the results.
-    ///
-    /// # Errors
-    /// If the file cannot be read, or has no results.
-    pub fn read(path: &Path) -> Result<(String, Self), String> {
-        ResultText::read(path)?.results()
-    }
 }
 
 /// The text of a file with results, and the command that wrote it.
@@ -86,7 +74,7 @@ impl<'a> ResultText<'a> {
             ResultWriter::Run => ResultFile::Run(self.parse()?),
             ResultWriter::Sweep => ResultFile::Sweep(self.parse()?),
             ResultWriter::Tune => {
-                let file = serde_json::from_value(compat::results::upgrade(self.tune_tree()?));
+                let file = TuneFile::from_json(self.tune_tree()?);
                 ResultFile::Tune(file.map_err(|error| self.no_result(&error))?)
             }
         };
@@ -124,7 +112,7 @@ mod tests {
     fn error_of(text: &str) -> String {
         let file = tempfile::NamedTempFile::new().expect("a temporary file");
         std::fs::write(&file, text).expect("it can be written");
-        ResultFile::read(file.path()).expect_err("it is no result")
+        ResultText::read(file.path()).and_then(|text| text.results()).expect_err("it is no result")
     }
 
     #[test]

@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
 use tidings_core::settings::SETTINGS;
 
 use super::{escape, explanation, fault_legend, table, timeline, title};
 use crate::fault_figures::{FaultFigure, FaultNumber, MEASURED_STEPS_MAX};
-use crate::glossary::{metrics, unlisted_members, with_unit};
-use crate::nullable_figures::is_nullable;
+use crate::glossary::{unlisted_members, with_unit};
 use crate::run::{RunFrames, RunOutcome, story};
 use crate::scenario::{Scenario, about, first_sentence};
 
@@ -32,17 +31,13 @@ pub struct RunResult {
     seed: u64,
     hash: String,
     failures: Vec<String>,
-    #[serde(serialize_with = "with_absent_figures", deserialize_with = "without_absent_figures")]
+    #[serde(deserialize_with = "without_absent_figures")]
     figures: BTreeMap<String, f64>,
     simulated_s: f64,
     film: Option<RunFrames>,
 }
 
-fn with_absent_figures<S: Serializer>(figures: &BTreeMap<String, f64>, serializer: S) -> Result<S::Ok, S::Error> {
-    let names: BTreeSet<_> = metrics().filter(|name| is_nullable(name)).chain(figures.keys().cloned()).collect();
-    serializer.collect_map(names.iter().map(|name| (name, figures.get(name))))
-}
-
+/// Files of 0.1.5 and 0.1.6 have `null` for some absent figures.
 fn without_absent_figures<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, f64>, D::Error> {
     let figures = BTreeMap::<String, Option<f64>>::deserialize(deserializer)?;
     Ok(figures.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())

@@ -7,6 +7,7 @@ mod checks;
 pub(crate) mod document;
 pub mod limits;
 pub(crate) mod settings;
+pub mod warnings;
 
 use std::collections::BTreeMap;
 use std::fmt;

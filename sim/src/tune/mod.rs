@@ -36,10 +36,7 @@ mod world;
 pub(crate) use advice::AdviceRow;
 pub use advice::TuneAdvice;
 pub use search::{TuneQuestion, advise};
-pub(crate) use text::toml_line;
 pub(crate) use timing::ProbeTiming;
 pub use wishes::{EjectionRate, TuneRequirements, WishRanking, requirements};
 pub(crate) use wishes::{HOURS_PER_MONTH, Wish};
 pub use world::{NetworkSource, Pauses, RttMatrix, TuneWorld};
-
-pub use crate::compat::tune::*;

@@ -224,7 +224,7 @@ fn basis_of_ejections(figures: &TimingFigures) -> String {
     of_rare.chain([others]).collect()
 }
 
-pub(crate) fn toml_line(name: &str, value: &str) -> String {
+fn toml_line(name: &str, value: &str) -> String {
     if value.parse::<u64>().is_ok() { format!("{name} = {value}") } else { format!("{name} = \"{value}\"") }
 }
 

@@ -182,12 +182,6 @@ impl<'a> GroundTruth<'a> {
             && reached.count() * 5 >= self.others(host).count() * 3
     }
 
-    /// Whether `host` can exchange datagrams with at least one other member, however lossy or slow. If this is true
-    /// although the member is not [healthy](Self::is_healthy), the others get its answers only now and then.
-    pub fn is_partly_reachable(self, host: HostIndex) -> bool {
-        self.runs_normally(host) && self.others(host).any(|other| self.link.is_open_both_ways(other, host))
-    }
-
     /// Whether a member on `observer` has reason to report `subject` as unreachable: the observer cannot reach the
     /// subject, or most other members cannot.
     pub(crate) fn is_cut_off(self, subject: HostIndex, observer: HostIndex) -> bool {

@@ -169,7 +169,7 @@ fn the_report_of_a_partition_leads_with_healing_and_marks_the_repair() {
     let film = outcome.film.as_ref().expect("it was asked for");
     let (at_s, what) = film.acts.last().expect("the faults end");
     assert_eq!(((at_s - film.at_s[0]).round(), what.as_str()), (35.0, "all faults end"));
-    let result = ResultFile::Run(RunResult::new(ISOLATED, Vec::new(), &scenario, outcome));
+    let result = ResultFile::Run(Box::new(RunResult::new(ISOLATED, Vec::new(), &scenario, outcome)));
     assert!(page(&[("x".to_owned(), result)]).contains("<h3>The cluster is whole again</h3>"));
 }
 

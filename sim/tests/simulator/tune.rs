@@ -33,7 +33,7 @@ fn each_kind_of_long_pause_gets_its_setting_which_holds_with_other_seeds() {
     let (code, text) = sim(dir.path(), question);
     assert_eq!(code, 0, "{text}");
     let result = json(&dir.path().join("a.json"));
-    let (in_use, answer) = (row(&result, "is_in_use"), row(&result, "is_chosen"));
+    let (in_use, answer) = (row(&result, "is_in_use"), row(&result, "is_answer"));
     assert!(in_use["ejections"].as_u64() > Some(0) && in_use["crashes"].as_u64() < Some(100), "{text}");
     assert_eq!((&answer["ejections"], &answer["crashes"]), (&0.into(), &300.into()), "{text}");
     assert!(answer["confirmed_from_seed"].as_u64() > Some(1_000), "{answer}");
@@ -104,7 +104,7 @@ fn only_a_result_file_has_neighbours_and_the_traffic_is_given_in_whole_packets_t
     assert!(plain.contains("with IP and UDP headers and encryption"), "{plain}");
 
     let result = json(&dir.path().join("a.json"));
-    let [payload, whole] = ["bytes_per_s", "packet_bytes_per_s"].map(|key| row(&result, "is_chosen")[key].as_f64());
+    let [payload, whole] = ["bytes_per_s", "packet_bytes_per_s"].map(|key| row(&result, "is_answer")[key].as_f64());
     let added = whole.expect("a number") - payload.expect("a number");
     // Each packet gets 48 bytes, and an idle member sends two to five a second.
     assert!((2.0..5.0).contains(&(added / 48.0)), "{added}");
