@@ -2,9 +2,6 @@
 
 use std::process::ExitCode;
 
-use tidings_agent_cli::Embedded;
-
 fn main() -> ExitCode {
-    let embedded = Embedded { commit: env!("TIDINGS_BUILT_FROM"), limits: include_str!("../docs/reference/limits.md") };
-    tidings_agent_cli::main(embedded)
+    tidings_agent_cli::main(env!("TIDINGS_BUILT_FROM"))
 }

@@ -3,7 +3,6 @@
 //!
 //! This crate is internal: it may change in any release, but for what `tidings-agent` re-exports.
 
-mod compat;
 pub mod consul;
 #[cfg(feature = "etcd")]
 #[doc(hidden)]

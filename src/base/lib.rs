@@ -6,7 +6,6 @@
 #[doc(hidden)]
 pub mod catalog;
 pub mod checks;
-mod compat;
 #[doc(hidden)]
 pub mod connections;
 #[doc(hidden)]

@@ -5,7 +5,6 @@
 #[cfg(target_os = "linux")]
 mod bound_child;
 mod ca;
-mod compat;
 mod help;
 mod hints;
 mod import;
@@ -136,23 +135,15 @@ impl CliCommand {
     }
 }
 
-/// The texts that the program's own crate embeds.
-#[derive(Clone, Copy, Debug)]
-pub struct Embedded {
-    /// The commit that `--version` names.
-    pub commit: &'static str,
-    /// The manual's page on limits.
-    pub limits: &'static str,
-}
-
 /// Runs the command line of this process. Data goes to standard output, logs and errors to standard error.
-pub fn main(embedded: Embedded) -> ExitCode {
+/// `--version` names `commit`.
+pub fn main(commit: &'static str) -> ExitCode {
     let arguments: Vec<_> = std::env::args_os().collect();
     #[cfg(target_os = "linux")]
     if let Some(failure) = bound_child::become_program(&arguments) {
         return failure;
     }
-    run_command(&arguments, embedded).into()
+    run_command(&arguments, commit).into()
 }
 
 /// The definition of all commands, with the text of `--version`.
@@ -163,21 +154,18 @@ fn command_with_version(commit: &str) -> clap::Command {
     Cli::command().long_version(version)
 }
 
-fn run_command(arguments: &[OsString], embedded: Embedded) -> Exit {
+fn run_command(arguments: &[OsString], commit: &'static str) -> Exit {
     #[cfg(unix)]
     if let Some(exit) = client::render_if_child(arguments) {
         return exit;
     }
-    let command = help::arranged(compat::accepting_old_names(command_with_version(embedded.commit)), arguments);
+    let command = help::arranged(command_with_version(commit), arguments);
     let mut warnings = misspelt::variables(&command);
     // It is dropped after the last message, and then waits until that is written.
     let mut log_thread = None;
     let result = merge::parse_flags(&command, arguments).and_then(|flags| {
         // The process may run for long, and does not need the definitions of all commands again.
         drop(command);
-        if compat::asks_for_limits(&flags) {
-            return output::print(embedded.limits).map(|()| Exit::Success);
-        }
         let (cli, settings) = config::load(&flags)?;
         if cli.command.runs_member() {
             let failed = |error| CliFailure::new(Exit::Failed, format!("no thread for the log: {error}"));
@@ -187,7 +175,7 @@ fn run_command(arguments: &[OsString], embedded: Embedded) -> Exit {
         for warning in warnings.drain(..) {
             tracing::warn!(target: CLI_LOG, "{warning}");
         }
-        run_in_runtime(cli, settings, embedded.commit)
+        run_in_runtime(cli, settings, commit)
     });
     match result {
         Ok(exit) => exit,
@@ -246,7 +234,7 @@ fn set_log_level(level: Option<&LogLevel>) {
     let LogLevel { targets, doubtful } = asked.clone().unwrap_or_default();
     if let Some(handle) = LOG_FILTER.get() {
         // This fails only if the logger has been dropped, and it is never dropped.
-        let _ = handle.reload(without_noise(compat::log_targets(targets)));
+        let _ = handle.reload(without_noise(targets));
     }
     if let Err(error) = asked {
         tracing::warn!(target: CLI_LOG, "RUST_LOG is not understood ({error}); logging warnings");

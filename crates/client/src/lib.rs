@@ -7,7 +7,6 @@
 #![allow(missing_docs)]
 
 pub mod commands;
-pub mod compat;
 pub mod connector;
 pub mod exit;
 pub mod log;

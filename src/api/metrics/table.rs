@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::compat;
-use tidings::metrics::{MEMBER_COUNTERS, MetricFamily, MetricKind, MetricsPage};
+use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
 use tidings_agent_base::counters::{DeclaredCounter, ShownAs};
 use tidings_agent_base::dns::DnsStats;
 use tidings_agent_base::http::counters::HttpStats;
@@ -18,8 +17,8 @@ struct AgentFamily {
 
 impl AgentFamily {
     /// A counter that `figures` lacks gets no series. That is so for DNS if its server is not running.
-    fn write_as(&self, family: MetricFamily, page: &mut MetricsPage, figures: &BTreeMap<&'static str, u64>) {
-        page.family(family);
+    fn write(&self, page: &mut MetricsPage, figures: &BTreeMap<&'static str, u64>) {
+        page.family(self.family);
         for (counter, label) in &self.series {
             if let Some(value) = figures.get(counter) {
                 page.series(label.as_slice(), *value as f64);
@@ -51,21 +50,9 @@ fn families() -> Vec<AgentFamily> {
     families
 }
 
-/// Writes the agent's families, and then all families that had another name under that name. `figures` has the counters
-/// by name.
+/// Writes the agent's families. `figures` has the counters by name.
 pub(super) fn write(page: &mut MetricsPage, figures: &BTreeMap<&'static str, u64>) {
-    let families = families();
-    families.iter().for_each(|shown| shown.write_as(shown.family, page, figures));
-    for shown in MEMBER_COUNTERS {
-        if let Some((name, help)) = compat::old_family(shown.family.name) {
-            shown.renamed(name, help).write(page, figures);
-        }
-    }
-    for shown in &families {
-        if let Some((name, help)) = compat::old_family(shown.family.name) {
-            shown.write_as(MetricFamily::new(shown.family.kind, name, help), page, figures);
-        }
-    }
+    families().iter().for_each(|shown| shown.write(page, figures));
 }
 
 /// How often each limit of the agent was reached, by the value of its label.
@@ -82,7 +69,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use tidings::metrics::{DisplayedCounters, LIMITS_HIT};
+    use tidings::metrics::{DisplayedCounters, LIMITS_HIT, MEMBER_COUNTERS};
     use tidings::registry::Stats;
 
     fn of_member() -> impl Iterator<Item = &'static DisplayedCounters> {

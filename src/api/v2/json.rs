@@ -17,7 +17,6 @@ use tidings_agent_base::catalog::listing::ListedInstance;
 use tidings_agent_base::catalog::metadata::public_record;
 use tidings_agent_base::http::error_response::versioned;
 use tidings_agent_base::services::{LocalCheck, LocalInstance, Maintenance};
-use tidings_client::compat::json::OldInstanceKeys;
 use tidings_client::output::calls::unhealthy_reason;
 use tidings_client::output::faults::is_replaced_in;
 use tidings_core::collect::CollectTree as _;
@@ -88,15 +87,13 @@ pub(super) fn member_told_apart(http: &HttpState, member: &Member) -> MemberJson
 
 pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {
     let offered = listed.one;
-    let unhealthy_reason = unhealthy_reason(offered);
     InstanceJson {
         member: Arc::clone(&offered.member.name),
         member_id: offered.member.peer.id.to_string(),
         member_state: offered.member.state,
         evidence_ms: evidence_ms(http, &offered.member),
         healthy: offered.is_healthy(),
-        old_keys: OldInstanceKeys::new(unhealthy_reason.clone()),
-        unhealthy_reason,
+        unhealthy_reason: unhealthy_reason(offered),
         kept: offered.is_kept(),
         gets_calls: Some(listed.gets_calls),
         entry_zone: is_entry(&offered.instance).then(|| tidings::select::zone_of(offered).to_owned()),

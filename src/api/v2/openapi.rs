@@ -15,7 +15,6 @@ use super::parameters::INDEX;
 use super::routes::GROUPS;
 use super::types::{ErrorJson, EventJson};
 use tidings_agent_base::http::error_response::{SCHEMA_VERSION, with_type};
-use tidings_client::compat::json::describe_old_keys;
 
 const DESCRIPTION: &str = "\
     JSON in UTF-8. Times are in milliseconds, unless the name says otherwise.\n\n\
@@ -196,11 +195,10 @@ impl DocumentWriter {
                 required.push(json!("schema_version"));
             }
         }
-        let description = "Incremented when a field is removed or changes its meaning, but not for new fields: ignore \
-            fields that you do not know.";
+        let description = "Incremented when a field that is not deprecated is removed or changes its meaning, but not \
+            for new fields: ignore fields that you do not know.";
         let version = json!({ "type": "integer", "const": SCHEMA_VERSION, "description": description });
         schemas.insert("SchemaVersion".to_owned(), version);
-        describe_old_keys(&mut schemas);
         schemas
     }
 }

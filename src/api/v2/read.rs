@@ -289,7 +289,7 @@ fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(In
             let shown = in_whole_view(http, listed);
             // Private metadata counts too.
             let record = Arc::clone(&listed.instance);
-            let whole = InstanceJson { record, old_keys: Default::default(), ..shown.clone() };
+            let whole = InstanceJson { record, ..shown.clone() };
             hash_without(&mut hasher, &whole, UNHASHED_INSTANCE_KEYS);
             show(shown);
         }

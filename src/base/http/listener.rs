@@ -31,7 +31,6 @@ use super::counters::HttpCounters;
 use super::error_response::ErrorResponse;
 use super::slow_clients::MinimumSpeedStream;
 use super::unsent::UnsentResponses;
-use crate::compat;
 use crate::connections::{CURRENT_CONNECTION, ClientConnection, ClientConnections, ClientOrigin};
 use tidings::host::panics::Panics;
 
@@ -227,13 +226,12 @@ const LEASE_METHODS: [&str; 6] =
 /// response begins if that is sooner. It stays in use until the whole response is written.
 fn respond(
     router: TowerToHyperService<Router>,
-    mut request: Request<Incoming>,
+    request: Request<Incoming>,
     connection: Arc<ClientConnection>,
     unsent: UnsentResponses,
     counters: Arc<HttpCounters>,
 ) -> impl Future<Output = Result<Response<impl Body<Data = Bytes, Error = axum::Error>>, Infallible>> {
     let open = Arc::new(OpenRequest { connection, is_admitted: OnceLock::new() });
-    let old_keys = compat::routes::translate(&mut request);
     let renews_lease = LEASE_METHODS.iter().any(|method| request.uri().path().ends_with(method));
     let is_http2 = request.version() == Version::HTTP_2;
     let is_open = !request.body().is_end_stream() || open.received();
@@ -241,8 +239,7 @@ fn respond(
     async move {
         // The connection is being evicted: its task is about to drop this future.
         let Some(answer) = answer else { return std::future::pending().await };
-        let answer = CURRENT_CONNECTION.scope(Arc::clone(&open.connection), answer).await?;
-        let mut answer = old_keys.add_to(answer).await;
+        let mut answer = CURRENT_CONNECTION.scope(Arc::clone(&open.connection), answer).await?;
         if !open.received() {
             return std::future::pending().await;
         }

@@ -10,7 +10,6 @@ use tidings_agent_base::dns::{DnsCountersHandle, DnsStats};
 use tidings_agent_base::services::{
     ExistingInstance, LocalServiceError, LocalServices, Maintenance, Origin, ServiceDefinition,
 };
-use tidings_client::compat::lines::TranslatedCommand;
 use tidings_core::grammar::split_words;
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, Key, MemberTags, TagError};
@@ -232,13 +231,12 @@ impl<'a> Control<'a> {
         if line.is_empty() {
             return (None, AfterCommand::Continue);
         }
-        let command = TranslatedCommand::new(line);
-        let (answer, next) = self.try_execute(&command.line).await.unwrap_or_else(|error| {
-            let (word, _) = split_word(&command.line);
+        let (answer, next) = self.try_execute(line).await.unwrap_or_else(|error| {
+            let (word, _) = split_word(line);
             let known = COMMANDS.iter().find(|command| **command == word);
             (jsonl::error(known.copied(), &error.to_string()), AfterCommand::Continue)
         });
-        (Some(command.answer(answer)), next)
+        (Some(answer), next)
     }
 
     async fn try_execute(&self, line: &str) -> Result<(String, AfterCommand), ControlError> {

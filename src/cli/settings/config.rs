@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use crate::compat;
+use super::tuning;
 use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use tidings::net::advertise::AdvertiseError;
 use tidings::store::saved_cluster;
@@ -248,7 +248,7 @@ fn protocol_setting_lines(merged: &MergedArguments, matches: &ArgMatches) -> Res
     let profile = matches.get_one::<Profile>("profile").copied().unwrap_or_default();
     let detect_within = matches.get_one("detect_within").copied();
     let texts: Vec<&String> = matches.get_many("tuning").into_iter().flatten().collect();
-    let tuning = compat::settings(&texts).and_then(|explicit| profile.settings(detect_within, &explicit));
+    let tuning = tuning::settings(&texts).and_then(|explicit| profile.settings(detect_within, &explicit));
     let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
     let line = |setting: &Setting| {
         let sets_it = |entry: &OsString| entry_key("tuning", &entry.to_string_lossy(), "") == setting.name;
@@ -302,8 +302,6 @@ fn line(setting: &Arg, matches: &ArgMatches) -> String {
     match values.as_slice() {
         [] => format!("# {key} is not set"),
         [value] if is_boolean(setting) => format!("{key} = {value}"),
-        // Earlier releases read only this form.
-        [value] if key == "http" => format!("{key} = {}", quoted(value)),
         values if is_list(setting) => format!("{key} = [{}]", values.iter().map(quoted).collect::<Vec<_>>().join(", ")),
         [value, ..] => format!("{key} = {}", quoted(value)),
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 
-use crate::compat;
+use super::tuning;
 use clap::builder::ValueParser;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
@@ -235,7 +235,7 @@ pub(crate) fn entry_key(id: &str, entry: &str, member: &str) -> String {
             spec::parse_service(entry).ok().map(|definition| instance_id(&definition.instance, member).to_string())
         }
         "fallback" => isolation::parse_fixed(entry).ok().map(|instance| instance.id.to_string()),
-        "tuning" => compat::setting_name(entry).map(str::to_owned),
+        "tuning" => tuning::setting_name(entry).map(str::to_owned),
         "map_prefix" => entry.split_whitespace().next().map(str::to_owned),
         "dns_ttl" => Some(key.to_ascii_lowercase()),
         _ => None,

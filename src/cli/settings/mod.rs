@@ -21,6 +21,7 @@ mod service_dir;
 pub(super) mod setting;
 pub(super) mod sources;
 pub(super) mod spelling;
+mod tuning;
 #[cfg(unix)]
 mod unit_user;
 pub(super) mod validate;

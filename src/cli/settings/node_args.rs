@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::compat;
+use super::tuning;
 use tidings::MemberTags;
 use tidings::host::machine::DEFAULT_GOSSIP;
 use tidings::registry::{Advertise, Builder, JoinPolicyKind, MemberOptions, Registry, Target, TargetError};
@@ -209,7 +209,7 @@ pub(crate) struct NodeArgs {
     /// table `tuning`. `tidings-sim tune` checks whether they meet your requirements. Use the same values for all
     /// members.
     #[arg(long, env = "TIDINGS_TUNING", value_name = "NAME=VALUE", value_delimiter = ',')]
-    #[arg(value_parser = compat::check_setting, help_heading = PROTOCOL)]
+    #[arg(value_parser = tuning::check_setting, help_heading = PROTOCOL)]
     tuning: Vec<String>,
 
     /// How often a canary is sent, an empty update that measures how long gossip takes to reach all members; 0s for
@@ -296,7 +296,7 @@ impl NodeArgs {
 
     /// Returns a builder for the member without its keys, and an estimate of how the member will work.
     pub(crate) fn builder(&self) -> Result<(Builder, Estimate), CliFailure> {
-        let explicit = compat::settings(&self.tuning);
+        let explicit = tuning::settings(&self.tuning);
         let tuning = explicit.and_then(|explicit| self.profile.settings(self.detect_within, &explicit));
         let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
         let estimate = Estimate::of(&tuning, &self.profile.conditions());

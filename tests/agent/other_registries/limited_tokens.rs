@@ -66,11 +66,11 @@ async fn a_limited_token_writes_only_its_services_at_its_agent() {
         for (line, body) in [
             ("POST /v2/registrations", json!([registration(name)])),
             ("PUT /v2/registrations/ID", registration("web")),
-            ("PUT /v2/offers/ID/weight", json!({ "weight": 0 })),
+            ("PUT /v2/registrations/ID/weight", json!({ "weight": 0 })),
             ("PUT /v2/registrations/ID/maintenance", json!({})),
             ("DELETE /v2/registrations/ID/maintenance?member=a", Value::Null),
             ("POST /v2/registrations/ID/drain", json!({})),
-            ("DELETE /v2/offers/ID", Value::Null),
+            ("DELETE /v2/registrations/ID", Value::Null),
             ("PUT /v2/checks/service:ID", json!({ "status": "critical" })),
             ("PUT /v1/agent/service/register", json!({ "Name": "web", "ID": name, "Tags": ["b", "a"] })),
             ("PUT /v1/agent/service/maintenance/ID?enable=true", Value::Null),

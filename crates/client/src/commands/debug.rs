@@ -11,7 +11,6 @@ use tidings_core::membership::MemberState;
 use super::Common;
 use super::doctor::run_checks;
 use super::http::percent_encoded;
-use crate::compat;
 use crate::exit::{CliFailure, Exit};
 use crate::output::{Output, jsonl};
 use crate::v2::{AgentJson, MembersJson};
@@ -68,7 +67,6 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
         histories.push(history.unwrap_or_else(|failure| json!({ "member_id": id, "failed": failure.to_string() })));
     }
     bundle.insert("histories".to_owned(), Value::Array(histories));
-    compat::json::add_to_debug_file(&mut bundle);
     // If its member has stopped, an agent does not tell the name of the member. The file is then named after the
     // address of the agent.
     let name = match api.typed::<AgentJson>(&bundle["agent"]) {

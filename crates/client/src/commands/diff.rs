@@ -8,7 +8,6 @@ use tidings_core::collect::CollectTree as _;
 use super::Common;
 use super::http::AgentAddress;
 use super::show::{Column, Sheet, bold, column, plain, rows, state, text};
-use crate::compat::json::OldInstanceKeys;
 use crate::exit::{CliFailure, Exit};
 use crate::output::Output;
 
@@ -125,7 +124,8 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
             fields.remove("is_self");
             fields.remove("kept");
             fields.remove("gets_calls");
-            OldInstanceKeys::remove_from(fields);
+            // An agent of 0.1.6 repeats `unhealthy_reason` under this key.
+            fields.remove("out");
         }
         ((name.unwrap_or_default(), text(row, "/member_id")), lasting)
     });
@@ -159,6 +159,12 @@ mod tests {
         assert_eq!(kinds(view(Some("2"), 1)), ["decisions"]);
         assert!(kinds(view(Some("1"), 1)).is_empty());
         assert!(kinds(view(None, 2)).is_empty(), "an earlier release is compared by its fingerprint");
+    }
+
+    #[test]
+    fn the_keys_in_which_an_agent_of_0_1_6_differs_are_no_difference() {
+        let view = |key: &str, value: Value| json!({ "instances": [{ "member_id": "a", "record": { "id": "web" }, key: value }] });
+        assert!(differences(&view("out", json!("critical")), &view("gets_calls", json!(false))).is_empty());
     }
 
     #[test]

@@ -12,7 +12,6 @@ use tidings_core::records::{Endpoint, Host, Instance};
 use super::Screen;
 use super::answer::Answer;
 use super::http::{AgentClient, member_query, percent_encoded};
-use crate::compat;
 use crate::exit::{CliFailure, Exit};
 use crate::output::table::printable;
 use crate::spec;
@@ -212,7 +211,7 @@ impl InstanceRequest<'_> {
 
 /// Shows `line` in a table format, and otherwise the answer.
 pub(super) async fn show_result<T>(answer: &Answer<T>, line: &str, screen: &Screen<'_>) -> Result<(), CliFailure> {
-    screen.result(line, &compat::json::add_to_answer(answer.json.clone())).await
+    screen.result(line, &answer.json).await
 }
 
 /// The end of the error from an agent of 0.1.1.

@@ -17,7 +17,6 @@ use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, m
 use super::situation::{self, add_faults, network_lines};
 use super::versions::{outdated_release, release_of};
 use super::{Common, ScopeArgs, Screen};
-use crate::compat;
 use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
 use crate::output::faults::{MemberFaults, fault_cell};
@@ -461,7 +460,7 @@ pub(super) async fn registrations(args: RegistrationsArgs, output: &Output) -> R
     let answer: Answer<RegistrationsJson> = api.read("/v2/registrations").await?;
     let reason = answer.maintenance.as_ref().map(|maintenance| table::printable(&maintenance.reason));
     let sheet = Sheet {
-        whole: &compat::json::add_to_answer(answer.json.clone()),
+        whole: &answer.json,
         lines: answer.json_list("registrations"),
         rows: &answer.registrations,
         columns: REGISTERED_COLUMNS,
@@ -563,7 +562,6 @@ pub(super) async fn stats(args: StatsArgs, output: &Output) -> Result<(), CliFai
     let rows: Vec<(String, u64)> = (answer.stats.iter().chain(&answer.http))
         .map(|(name, value)| (name.clone(), *value))
         .filter(|(name, value)| is_wanted(name, *value))
-        .filter(|(name, _)| !screen.is_table() || !compat::counters::is_hidden(name, args.name.as_deref()))
         .collect();
     let lines: Vec<Value> = rows.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect();
     let nothing = "no such counter, or all of them are 0 (--all shows them)";

@@ -18,7 +18,6 @@ use super::reloaded::Reloaded;
 use super::table;
 use super::view::ShownView;
 use super::{Closed, Output};
-use crate::compat;
 use crate::exit::CliFailure;
 
 /// Shortest time between two redraws of the table.
@@ -121,11 +120,7 @@ impl<'a> Printer<'a> {
     /// the estimate goes to the log.
     pub async fn promise(&self, promise: &Estimate) -> Result<(), Closed> {
         match self.mode {
-            PrintMode::Jsonl => {
-                let line = jsonl::estimate(promise);
-                self.output.line(line.clone()).await?;
-                self.output.line(compat::lines::old_estimate(line)).await
-            }
+            PrintMode::Jsonl => self.output.line(jsonl::estimate(promise)).await,
             PrintMode::Lines | PrintMode::Quiet => self.output.line(table::estimate(promise)).await,
             PrintMode::Screen | PrintMode::Brief => {
                 tracing::info!("{promise}; {}", table::ESTIMATE_NOTE);
@@ -254,9 +249,7 @@ impl<'a> Printer<'a> {
             Ok(reloaded) => {
                 tracing::info!("reloaded: {reloaded}");
                 match self.mode {
-                    PrintMode::Jsonl => {
-                        self.output.line(compat::lines::with_old_keys(jsonl::reloaded(&reloaded))).await
-                    }
+                    PrintMode::Jsonl => self.output.line(jsonl::reloaded(&reloaded)).await,
                     PrintMode::Lines | PrintMode::Brief | PrintMode::Quiet => {
                         self.output.line(table::reloaded(&reloaded)).await
                     }

@@ -11,7 +11,6 @@ use tidings_core::records::{Instance, Origin};
 
 use super::mirrors::{MemberStateJson, OriginJson, RecordJson};
 use super::{HEX_16, MemberJson, STALE};
-use crate::compat::json::OldInstanceKeys;
 
 /// An instance, with the state of its member.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -50,9 +49,6 @@ pub struct InstanceJson {
     pub origin: Option<Arc<Origin>>,
     #[schemars(with = "RecordJson")]
     pub record: Arc<Instance>,
-    #[serde(flatten)]
-    #[schemars(skip)]
-    pub old_keys: OldInstanceKeys,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

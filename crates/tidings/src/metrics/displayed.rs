@@ -53,11 +53,6 @@ impl DisplayedCounters {
         }
     }
 
-    /// The same counters under another name.
-    pub const fn renamed(self, name: &'static str, help: &'static str) -> Self {
-        Self { family: MetricFamily { name, help, ..self.family }, ..self }
-    }
-
     /// The names of the counters that the family displays.
     pub fn counter_names(&self) -> Vec<&'static str> {
         match self.of {

@@ -12,7 +12,6 @@ use tidings_core::view::scope::LookupScope;
 use super::LOG;
 use super::reads::ServicesRead;
 use super::resolver::ResolvedHosts;
-use crate::compat::json::OldInstanceKeys;
 use crate::v2::{AgentJson, InstanceJson, MemberJson, ViewJson};
 
 /// All data that a template can use.
@@ -71,8 +70,6 @@ pub(super) struct TemplateInstance {
     pub(super) meta: BTreeMap<String, String>,
     pub(super) ports: BTreeMap<String, u16>,
     pub(super) addresses: BTreeMap<String, String>,
-    #[serde(flatten)]
-    pub(super) old_keys: OldInstanceKeys,
 }
 
 /// A service, as templates see it, with counts of its instances.
@@ -180,7 +177,6 @@ fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<Templ
         .as_deref()
         .or(record.zone.as_deref())
         .or_else(|| zones.get(listed.member_id.as_str()).copied());
-    let unhealthy_reason = listed.unhealthy_reason.clone().unwrap_or_default();
     let addresses = record.addresses.iter();
     Some(TemplateInstance {
         service: record.service.to_string(),
@@ -196,8 +192,7 @@ fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<Templ
         kept: listed.kept,
         gets_calls: listed.gets_calls,
         status: record.status.as_str().to_owned(),
-        old_keys: OldInstanceKeys::new(Some(unhealthy_reason.clone())),
-        unhealthy_reason,
+        unhealthy_reason: listed.unhealthy_reason.clone().unwrap_or_default(),
         zone: zone.unwrap_or_default().to_owned(),
         group: text(&record.group),
         namespace: text(&record.namespace),
