@@ -178,14 +178,13 @@ fn web(instances: &[Value]) -> Value {
 }
 
 fn services() -> Value {
-    let web = json!({ "service": "web", "instances": 2, "healthy": 1, "tags": ["v1"], "versions": ["1.0"] });
+    let web =
+        json!({ "service": "web", "instances": 2, "healthy": 1, "called": 1, "tags": ["v1"], "versions": ["1.0"] });
     json!({ "schema_version": 1, "stale": true, "services": [web] })
 }
 
 #[test]
-fn an_agent_that_cannot_measure_is_named_with_what_to_do() {
-    let stderr = Agent::new(&[]).fails(1, &["scenario"]);
-    assert!(stderr.contains("is too old to measure its cluster; upgrade it"), "{stderr}");
+fn an_answer_that_is_no_measurement_is_named() {
     let stderr = Agent::new(&[("POST /v2/measure", 200, json!({ "members": 1 }))]).fails(1, &["scenario"]);
     assert!(stderr.contains("is no measurement: missing field"), "{stderr}");
 }
@@ -210,12 +209,11 @@ fn members_are_a_table_for_people_and_json_or_yaml_for_programs() {
 
 #[test]
 fn members_of_older_releases_are_marked_with_their_release() {
-    let mut all = ["a", "b", "c", "d"].map(|name| member(name, "reachable"));
-    (all[1]["software"], all[1]["wire"]) = (json!("0.1.0"), json!([1, 1]));
-    (all[2]["software"], all[3]["software"]) = (json!("0.1.0"), json!("10.0.0"));
+    let mut all = ["a", "b", "c"].map(|name| member(name, "reachable"));
+    (all[1]["software"], all[2]["software"]) = (json!("0.1.6"), json!("10.0.0"));
     let table = Agent::new(&[("GET /v2/members", 200, members(&all))]).shows(&["members"]);
     let last_column: Vec<_> = table.lines().filter_map(|line| line.split_whitespace().last()).collect();
-    assert_eq!(last_column, ["OUTDATED", "eu", "0.1.1", "0.1.2", "eu"], "{table}");
+    assert_eq!(last_column, ["OUTDATED", "eu", "0.1.6", "eu"], "{table}");
 }
 
 #[test]
@@ -539,8 +537,15 @@ fn explain_rtt_and_stats_print_readable_text() {
         { "member": "b", "member_id": "b", "state": "reachable", "rtt_us": 350, "deviation_us": 20 },
         { "member": "c", "member_id": "c", "state": "reachable" },
     ] });
+    let sources = json!({
+        "datacenter": "dc1", "other_datacenters": [], "failover": [], "sources": [], "exported": [], "peers": 0,
+        "exports": [],
+    });
     let agent = Agent::new(&[
         ("GET /v2/members/b/explain", 200, explanation),
+        ("GET /v2/withheld", 200, json!({ "withheld": [] })),
+        ("GET /v2/history", 200, json!({ "now_ms": 1, "complete_since_ms": 0, "events": [], "outages": [] })),
+        ("GET /v2/sources", 200, sources),
         ("GET /v2/instances", 200, json!({ "stale": false, "instances": [web] })),
         ("GET /v2/members/b/instances/w%2F1/explain", 200, of_web),
         ("GET /v2/members", 200, members(&[member("beta", "reachable")])),
@@ -575,10 +580,10 @@ fn two_agents_are_compared_and_differ_with_code_1() {
     let (code, stdout, _) = a.run(&["diff", &a.addr, &b.addr]);
     assert_eq!(code, Some(1));
     assert!(stdout.contains("instance  w1    record.weight  1  2"));
-    let mut of_old_release = view(1);
-    of_old_release["instances"][0]["record"]["meta"] = json!({ "tidings-eureka": "{}" });
-    let old = Agent::new(&[("GET /v2/view", 200, of_old_release)]);
-    assert_eq!(a.shows(&["diff", &a.addr, &old.addr]), "both views are equal\n");
+    let mut with_other_keys = view(1);
+    with_other_keys["instances"][0]["record"]["meta"] = json!({ "tidings-eureka": "{}" });
+    let other = Agent::new(&[("GET /v2/view", 200, with_other_keys)]);
+    assert_eq!(a.shows(&["diff", &a.addr, &other.addr]), "both views are equal\n");
 }
 
 #[test]
@@ -612,7 +617,8 @@ fn patient(is_well: bool) -> Agent {
         "schema_version": 1, "cluster": "demo", "member": member("a", "reachable"), "status": "ready",
         "isolated": false, "insecure": true, "draining": false, "version": "0.1.0", "uptime_ms": 5, "datacenter": "dc1",
     });
-    let web = json!({ "service": "web", "instances": 1, "healthy": healthy, "tags": [], "versions": [] });
+    let web =
+        json!({ "service": "web", "instances": 1, "healthy": healthy, "called": healthy, "tags": [], "versions": [] });
     Agent::new(&[
         ("GET /livez", 200, Value::from("ok")),
         ("GET /readyz", 200, Value::from("ok")),
@@ -664,6 +670,8 @@ fn stopped() -> Agent {
         ("GET /v2/members", 200, members(&[member("b", "down")])),
         ("GET /v2/agreement", 503, down()),
         ("GET /v2/services", 200, services()),
+        ("GET /v2/sources", 503, down()),
+        ("GET /v2/address-mismatches", 503, down()),
         ("GET /v2/rtt", 503, down()),
         ("GET /v2/stats", 503, down()),
         ("GET /v2/keys", 503, down()),
@@ -683,7 +691,7 @@ fn doctor_and_debug_report_what_a_stopped_agent_still_answers() {
     let text = |finding: &Value| finding["found"].as_str().expect("text").to_owned();
     assert!(of("alive")["result"] == "wrong" && text(of("alive")).contains("it has left"));
     assert!(of("members")["result"] == "wrong" && text(of("members")).contains('b'));
-    for check in ["member", "agreement", "round trips", "counters", "keys"] {
+    for check in ["member", "agreement", "sources", "listeners", "round trips", "counters", "keys"] {
         assert!(of(check)["result"] == "skipped" && text(of(check)).contains("has stopped"), "{check}");
     }
     let dir = tempfile::tempdir().expect("a temporary directory");

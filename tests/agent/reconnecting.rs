@@ -50,7 +50,7 @@ fn a_stream_resumes_after_its_last_id_or_begins_with_a_notice() {
     line_with(&mut resume(&http, "/v2/messages/t", "id: x"), "400 Bad Request");
 }
 
-/// An `EventSource` cannot read a header, and the commands of 0.1.5 print every event that has data.
+/// An `EventSource` cannot read a header, and a script may print every event that has data.
 #[test]
 fn a_stream_begins_with_its_id_which_is_an_event_only_for_standard_clients() {
     let (_a, http) = Process::agent("a", &[]);

@@ -53,7 +53,7 @@ impl KeyWatch {
             // The client comes from another agent, or from before a restart, and gets all keys and deletions.
             (0, WatchCoverage::Awaited(now + UNKNOWN_KEYS_WAIT))
         } else {
-            // The client asks for everything, or comes from 0.1.2 or earlier. An upgrade must not end its watch.
+            // The client asks for everything, or has a revision that no agent has issued.
             (0, WatchCoverage::Known(keyspace.forgotten_until()))
         };
         let mut watch = Self {
@@ -223,8 +223,8 @@ mod tests {
     /// One hour, as a distance between revisions.
     const HOUR: i64 = 36_000 << 19;
 
-    /// How far the revisions of 0.1.3 are ahead at the end of 2026.
-    const TO_0_1_3: i64 = 490_000_000_000 << 19;
+    /// A distance that takes a revision beyond the 53 bits that an agent issues.
+    const BEYOND_53_BITS: i64 = 490_000_000_000 << 19;
 
     fn watch(keyspace: &Keyspace, start_revision: i64) -> KeyWatch {
         let request =
@@ -256,7 +256,7 @@ mod tests {
     fn a_watcher_that_moves_is_cancelled_only_if_one_of_its_keys_is_unknown_whatever_the_clocks_say() {
         let mut numbers = (0..u64::MAX).map(|count| xxhash_rust::xxh3::xxh3_64(&count.to_le_bytes()));
         let mut below = |end: u64| numbers.next().unwrap() % end;
-        for skew in [-HOUR, 0, HOUR, TO_0_1_3].repeat(300) {
+        for skew in [-HOUR, 0, HOUR, BEYOND_53_BITS].repeat(300) {
             let [(mut from, _), (mut to, known)] = [(); 2].map(|()| {
                 let keys: Vec<_> = (0..8).map(|_| format!("web/{}", below(6)).into_bytes()).collect();
                 let mut keyspace = Keyspace::default();
@@ -272,7 +272,7 @@ mod tests {
             assert_eq!(response.canceled, held.iter().any(|key| !known.contains(key)));
             if response.canceled {
                 assert!(response.compact_revision > start);
-                assert_eq!(response.compact_revision < 1 << 53, skew != TO_0_1_3);
+                assert_eq!(response.compact_revision < 1 << 53, skew != BEYOND_53_BITS);
                 held.clear();
                 response = after_waiting(&mut watch(&to, response.compact_revision), &mut to);
             }

@@ -8,8 +8,6 @@
 //!
 //! A stamp says nothing about values, or about the agent that gave it. So that no agent takes the revision of another
 //! for its own, the ticks of each run ahead of the clock by a lead that follows from its name.
-//!
-//! Revisions of 0.1.3 have the same marks below a tick of 44 bits. They are read like those of a clock that is ahead.
 
 use std::ops::{BitXor, Range};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -32,7 +30,7 @@ const CLOCK_REVISION_MAX: i64 = (1 << 53) - (TICK << 30);
 const TAGS: u64 = 512;
 const STAMPS: u64 = TICK as u64 / 2 - TAGS;
 
-/// The revisions that have a mark. Those of 0.1.2 and earlier are microseconds since 1970, and so are lower until 2041.
+/// The revisions that have a mark.
 const MARKED: Range<i64> = 1 << 51..i64::MAX - (1 << 53);
 
 /// A hash of a set of keys. `^` adds a key that the set lacks, and removes one that it has.
@@ -79,7 +77,7 @@ impl KeySetStamp {
     }
 }
 
-/// Whether an agent later than 0.1.2 may have issued the revision.
+/// Whether an agent may have issued the revision.
 pub(super) fn is_marked(revision: i64) -> bool {
     MARKED.contains(&revision)
 }

@@ -200,7 +200,7 @@ pub(super) fn event_text(name: &str, data: &impl Serialize) -> String {
 ///
 /// By the standard, an id needs no event. But npm's `eventsource` drops such an id, and httpx-sse takes it for an empty
 /// `message`. So the libraries for server-sent events, which accept no other type, get a whole event. Other clients get
-/// none: the commands of earlier releases would print it, because they read only the lines with data.
+/// none: a script that reads only the lines with data would print it.
 fn opening(id: EventId, request: &HeaderMap) -> String {
     let accepts_only_events = request.get(header::ACCEPT).is_some_and(|accepted| accepted == "text/event-stream");
     let event = if accepts_only_events { event_text(POSITION, &json!({ "event": POSITION })) } else { String::new() };

@@ -164,7 +164,7 @@ fn summary(part: &Arc<Service>) -> ServiceSummaryJson {
         group: part.group().map(Arc::from),
         instances: listed(part).count(),
         healthy: listed(part).filter(|one| one.is_healthy()).count(),
-        called: Some(called_len(part)),
+        called: called_len(part),
         kept: json::keep_reason(part),
         tags: BTreeSet::new(),
         versions: BTreeSet::new(),
@@ -286,7 +286,7 @@ fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(In
     for service in http.reader.services() {
         for copy in unpack_by_member(&service) {
             let listed = copy.listed();
-            let shown = in_whole_view(http, listed);
+            let shown = json::instance_json(http, listed);
             // Private metadata counts too.
             let record = Arc::clone(&listed.instance);
             let whole = InstanceJson { record, ..shown.clone() };
@@ -299,13 +299,6 @@ fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(In
 
 fn shown_members(http: &HttpState) -> Vec<MemberJson> {
     http.reader.members().iter().map(|member| json::member_json(http, member)).collect()
-}
-
-/// Leaves `gets_calls` out where it adds nothing, because `tidings diff` of 0.1.1 would show it as a difference.
-fn in_whole_view(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {
-    let mut shown = json::instance_json(http, listed);
-    shown.gets_calls.take_if(|gets_calls| *gets_calls == shown.healthy && !shown.kept);
-    shown
 }
 
 /// Hashes an object with its keys sorted, as every release does.
@@ -350,7 +343,7 @@ impl SharedView {
 /// Writes one instance after the other, so that the decoded ones and their text are not in memory together.
 fn view_text(http: &HttpState, stale: bool, decisions: u64) -> Vec<u8> {
     const INSTANCES: &str = "\"instances\":[";
-    let (decisions, members, unknown) = (Some(format!("{decisions:016x}")), shown_members(http), "?".repeat(16));
+    let (decisions, members, unknown) = (format!("{decisions:016x}"), shown_members(http), "?".repeat(16));
     let empty = ViewJson { stale, fingerprint: unknown.clone(), decisions, members, instances: Vec::new() };
     let frame = String::from_utf8(versioned_text(&empty)).expect("JSON is UTF-8");
     let (head, tail) = frame.split_at(frame.rfind(INSTANCES).expect("the view has this key") + INSTANCES.len());

@@ -23,7 +23,7 @@ pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 /// The key from which the balancers of Spring Cloud, Dubbo and kratos read a weight.
 pub const WEIGHT: &str = "weight";
 
-/// The keys of private metadata. Members of 0.1.1 write and read the first three.
+/// The keys of private metadata.
 const PRIVATE_KEYS: [&str; 16] = [
     "tidings-etcd-value",
     ETCD_LEASE,

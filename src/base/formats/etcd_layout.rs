@@ -13,7 +13,7 @@ impl<'a> KeyParts<'a> {
     /// `None` if this is no key of an instance.
     pub(super) fn of(key: &'a str) -> Option<Self> {
         let (before, instance) = key.rsplit_once('/')?;
-        // Members of 0.1.1 know only the first form, and all members must find the same service.
+        // The order of the forms must stay, because all members must find the same service.
         Self::new(before, instance)
             .or_else(|| Self::with_url(key))
             .or_else(|| Self::new(before.trim_end_matches('/'), instance))

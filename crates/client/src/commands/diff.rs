@@ -59,19 +59,15 @@ pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailur
 }
 
 fn summary(agent: &AgentAddress, view: &Value) -> Value {
-    let mut summary = json!({ "agent": agent.to_string(), "fingerprint": view["fingerprint"], "stale": view["stale"] });
-    if let Some(decisions) = view.get("decisions") {
-        summary["decisions"] = decisions.clone();
-    }
-    summary
+    let (fingerprint, decisions) = (&view["fingerprint"], &view["decisions"]);
+    json!({ "agent": agent.to_string(), "fingerprint": fingerprint, "stale": view["stale"], "decisions": decisions })
 }
 
 /// Returns nothing if the hashes of two views are equal, and otherwise how the views differ.
 fn compare(a: &Value, b: &Value) -> Vec<Value> {
     // Releases show the same view in different ways, but give it the same fingerprint.
     let is_same = a["fingerprint"].is_string() && a["fingerprint"] == b["fingerprint"];
-    // Agents up to 0.1.3 do not tell their decisions.
-    let decisions = a["decisions"].as_str().zip(b["decisions"].as_str()).filter(|(of_a, of_b)| of_a != of_b);
+    let decisions = Some((&a["decisions"], &b["decisions"])).filter(|(of_a, of_b)| of_a != of_b);
     let mut found = if is_same && decisions.is_none() { Vec::new() } else { differences(a, b) };
     // A decision can be about an instance that neither agent lists.
     found.extend(
@@ -150,15 +146,14 @@ mod tests {
 
     #[test]
     fn equal_fingerprints_do_not_hide_other_decisions() {
-        let view = |decisions: Option<&str>, weight: u64| {
+        let view = |decisions: &str, weight: u64| {
             let instance = json!({ "member": "a", "member_id": "a", "record": { "id": "web", "weight": weight } });
             json!({ "fingerprint": "f", "decisions": decisions, "members": [], "instances": [instance] })
         };
-        let kinds = |b| compare(&view(Some("1"), 1), &b).iter().map(|row| text(row, "/what")).collect::<Vec<_>>();
-        assert_eq!(kinds(view(Some("2"), 2)), ["instance", "decisions"]);
-        assert_eq!(kinds(view(Some("2"), 1)), ["decisions"]);
-        assert!(kinds(view(Some("1"), 1)).is_empty());
-        assert!(kinds(view(None, 2)).is_empty(), "an earlier release is compared by its fingerprint");
+        let kinds = |b| compare(&view("1", 1), &b).iter().map(|row| text(row, "/what")).collect::<Vec<_>>();
+        assert_eq!(kinds(view("2", 2)), ["instance", "decisions"]);
+        assert_eq!(kinds(view("2", 1)), ["decisions"]);
+        assert!(kinds(view("1", 1)).is_empty());
     }
 
     #[test]

@@ -101,8 +101,7 @@ async fn explain_service(api: &AgentClient, screen: &Screen<'_>, name: &str) -> 
 
 /// Explains the withheld entries with this id, or of this service. Returns whether there are any.
 async fn explain_withheld(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
-    // Agents before 0.1.4 have no such route.
-    let Ok(WithheldJson { mut withheld }) = api.read("/v2/withheld").await else { return Ok(false) };
+    let WithheldJson { mut withheld } = api.read("/v2/withheld").await?;
     withheld.retain(|entry| entry.id == name || *entry.record.service == *name);
     if withheld.is_empty() {
         return Ok(false);
@@ -135,8 +134,7 @@ async fn explain_absence(
     name: &str,
     is_listed: bool,
 ) -> Result<bool, CliFailure> {
-    // An agent of 0.1.1 has no such route.
-    let Ok(history) = history_of(api, name).await else { return Ok(false) };
+    let history = history_of(api, name).await?;
     let gone: Vec<_> = history.outages.iter().filter(|outage| outage.instances == 0).collect();
     if gone.is_empty() && (is_listed || history.events.is_empty()) {
         return Ok(false);
@@ -160,7 +158,7 @@ async fn explain_absence(
 
 /// Says which other regions have the service, and which one failover chooses. Returns whether any has it.
 async fn explain_regions(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
-    let Ok(sources) = api.read::<SourcesJson>("/v2/sources").await else { return Ok(false) };
+    let sources: SourcesJson = api.read("/v2/sources").await?;
     let instances = async |key: &str, value: &str| {
         let path = service_path(name, &[("namespace", "*".to_owned()), (key, value.to_owned())]);
         api.read::<ServiceJson>(&path).await.map(|service| service.instances).unwrap_or_default()

@@ -458,7 +458,7 @@ impl AgentEvents {
         &self.api
     }
 
-    /// An agent of 0.1.4 sends no ids.
+    /// Whether the stream can be resumed. A stream of queries has no ids, and a proxy may drop the first one.
     pub(super) const fn has_ids(&self) -> bool {
         self.api.last_event.is_some()
     }

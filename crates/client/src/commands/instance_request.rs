@@ -78,21 +78,16 @@ impl InstanceRequest<'_> {
     }
 
     /// Without `--member`, the agent's own instance is meant, or else the only one with this id. The first request has
-    /// no parameter, because older agents refuse it.
+    /// no parameter, because only then the answer has the whole registration, with its checks.
     async fn send_by_id<T: DeserializeOwned>(&self, api: &AgentClient) -> Result<T, CliFailure> {
         match self.send_to(api, self.member).await {
             Err(failure) if failure.exit == Exit::NotFound && self.member.is_none() => {}
             answer => return answer,
         }
-        let id = self.target;
-        let text = match self.send_to(api, Some("*")).await {
-            Err(failure) if failure.exit == Exit::NotFound => format!("no member has an instance {id:?}"),
-            Err(failure) if failure.to_string().contains(r#"has no parameter "member""#) => {
-                format!("no instance {id:?} is registered at this agent, {TOO_OLD}")
-            }
-            answer => return answer,
-        };
-        Err(CliFailure::new(Exit::NotFound, text))
+        self.send_to(api, Some("*")).await.map_err(|failure| match failure.exit {
+            Exit::NotFound => CliFailure::new(Exit::NotFound, format!("no member has an instance {:?}", self.target)),
+            _ => failure,
+        })
     }
 
     async fn send_to<T: DeserializeOwned>(&self, api: &AgentClient, member: Option<&str>) -> Result<T, CliFailure> {
@@ -106,7 +101,6 @@ impl InstanceRequest<'_> {
         if failure.exit != Exit::NotFound || self.member.is_some() {
             return failure;
         }
-        let list = if failure.to_string().ends_with(TOO_OLD) { "registrations" } else { "get SERVICE" };
         let is_host = self.target.parse::<IpAddr>().is_ok();
         let next = match similar_id(api, self.target).await {
             Some(meant) => format!("did you mean {meant}?"),
@@ -114,7 +108,7 @@ impl InstanceRequest<'_> {
                 "an address must be HOST:PORT; for a whole machine, ask its agent with --machine".to_owned()
             }
             None if is_host => "an address must be HOST:PORT".to_owned(),
-            None => format!("tidings {list} lists the ids"),
+            None => "tidings get SERVICE lists the ids".to_owned(),
         };
         CliFailure::new(Exit::NotFound, format!("{failure}; {next}"))
     }
@@ -213,9 +207,6 @@ impl InstanceRequest<'_> {
 pub(super) async fn show_result<T>(answer: &Answer<T>, line: &str, screen: &Screen<'_>) -> Result<(), CliFailure> {
     screen.result(line, &answer.json).await
 }
-
-/// The end of the error from an agent of 0.1.1.
-const TOO_OLD: &str = "which is too old to ask others";
 
 /// Port 0 means that an instance has none.
 fn has_port(instance: &Instance, port: u16) -> bool {

@@ -108,7 +108,6 @@ fn read(file: Option<PathBuf>) -> Result<String, CliFailure> {
 
 pub(super) async fn run(args: KeysArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    // Older agents refuse a parameter that they do not know, so it is sent only if needed.
     let query = |force| if force { "?force=true" } else { "" };
     let answer: Answer<KeysJson> = match args.command {
         None | Some(KeysSubcommand::List) => api.read("/v2/keys").await,

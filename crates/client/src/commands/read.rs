@@ -15,7 +15,7 @@ use super::outages::{add_gone_rows, gone};
 use super::reconnect::{ReconnectArgs, ResumingEvents};
 use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, micros, optional, plain, state, wide};
 use super::situation::{self, add_faults, network_lines};
-use super::versions::{outdated_release, release_of};
+use super::versions::outdated_release;
 use super::{Common, ScopeArgs, Screen};
 use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
@@ -175,7 +175,7 @@ pub(super) const MEMBERS: &[Column<MemberJson>] = &[
     column("TAGS", |row| plain(&row.tags)),
     wide("ID", |row| dim(&row.member_id)),
     wide("GENERATION", |row| dim(&row.generation)),
-    wide("SOFTWARE", |row| plain(release_of(row))),
+    wide("SOFTWARE", |row| plain(&*row.software)),
     column("OUTDATED", |row| warning(outdated_release(row))),
     column("STALLS", |row| optional(row.stall_figure_ms.map(|millis| format!("{millis}ms")))),
 ];
@@ -188,7 +188,7 @@ pub(super) const SERVICES: &[Column<ServiceSummaryJson>] = &[
         let style = if row.healthy == 0 { table::RED } else { table::GREEN };
         (if row.instances == 0 { "gone".to_owned() } else { format!("{} of {}", row.healthy, row.instances) }, style)
     }),
-    column("GET CALLS", |row| optional(row.called)),
+    column("GET CALLS", |row| plain(row.called)),
     column("KEPT", |row| warning(row.kept.as_ref().map(|reason| &*reason.0))),
     column("VERSIONS", |row| plain(joined(&row.versions, ","))),
     column("TAGS", |row| plain(joined(&row.tags, ","))),
@@ -361,7 +361,7 @@ async fn with_network<'v, R>(api: &AgentClient, screen: &Screen<'_>, sheet: Shee
 }
 
 pub(super) fn missing_index_failure() -> CliFailure {
-    CliFailure::new(Exit::Failed, "the agent sends no state index, which waiting needs; is its version too old?")
+    CliFailure::new(Exit::Failed, "the agent sends no state index, which waiting needs; does a proxy drop its headers?")
 }
 
 pub(super) async fn members(args: MembersArgs, output: &Output) -> Result<(), CliFailure> {

@@ -19,16 +19,14 @@ pub(super) async fn network_lines(api: &AgentClient) -> Vec<String> {
 
 /// All notices, for a screen that shows the whole cluster.
 pub(super) fn of_cluster(agent: &AgentJson, answer: &ServicesJson) -> ClusterNotices {
-    let uncalled = answer.services.iter().filter(|row| row.called == Some(0) || row.instances == 0);
+    let uncalled = answer.services.iter().filter(|row| row.called == 0 || row.instances == 0);
     let ClusterNotices { last_resorts, failovers, .. } = of_services(answer);
     ClusterNotices { without_calls: uncalled.map(name).collect(), last_resorts, failovers, ..of_network(agent) }
 }
 
 /// The notices about kept instances and failover.
 pub(super) fn of_services(answer: &ServicesJson) -> ClusterNotices {
-    // An agent of 0.1.3 does not count the instances that get calls.
-    let kept =
-        answer.services.iter().filter(|row| row.healthy == 0 && row.called.map_or(row.kept.is_some(), |all| all > 0));
+    let kept = answer.services.iter().filter(|row| row.healthy == 0 && row.called > 0);
     let outages = answer.outages.iter().flatten();
     ClusterNotices {
         last_resorts: kept.map(name).collect(),

@@ -377,7 +377,8 @@ mod tests {
     fn board() -> TopScreen {
         let members =
             [member(json!({})), member(json!({ "member": "b", "member_id": "b", "state": "down", "zone": "us" }))];
-        let service = json!({ "service": "web", "healthy": 1, "instances": 1, "tags": [], "versions": [] });
+        let service =
+            json!({ "service": "web", "healthy": 1, "called": 1, "instances": 1, "tags": [], "versions": [] });
         let instance = json!({
             "member": "b", "member_id": "b", "member_state": "down", "healthy": true,
             "record": { "service": "web", "id": "w\u{1b}1", "address": { "host": "10.0.0.7", "port": 80 } },

@@ -78,7 +78,7 @@ pub struct StatsJson {
     pub stats: BTreeMap<String, u64>,
     /// All metrics of the HTTP server, by name.
     pub http: BTreeMap<String, u64>,
-    /// The agent's own metrics five to six minutes ago, or at its start. Absent for another member, and up to 0.1.3.
+    /// The agent's own metrics five to six minutes ago, or at its start. Absent for another member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier: Option<EarlierStatsJson>,
 }

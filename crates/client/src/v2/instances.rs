@@ -35,9 +35,8 @@ pub struct InstanceJson {
     /// one is left. Otherwise absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
-    /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. In `/v2/view` it is
-    /// absent if it equals `healthy` and the instance is not kept.
-    // An agent of 0.1.1 never has it.
+    /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. In `/v2/view` of
+    /// 0.1.6 it is absent if it equals `healthy` and the instance is not kept.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gets_calls: Option<bool>,
     /// Present for a shared instance without a lease, which does not depend on its member: its zone, which may be
@@ -94,9 +93,8 @@ pub struct ServiceSummaryJson {
     pub instances: usize,
     /// The number of healthy instances.
     pub healthy: usize,
-    /// The number of instances with `gets_calls` and a weight above 0; absent up to 0.1.3.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub called: Option<usize>,
+    /// The number of instances with `gets_calls` and a weight above 0.
+    pub called: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept: Option<KeepReasonJson>,
     /// The tags of all its instances.
@@ -146,10 +144,9 @@ pub struct ViewJson {
     #[schemars(pattern(HEX_16))]
     pub fingerprint: String,
     /// A hash of what the agent has decided about shared instances: which registration of each id counts, and which
-    /// operators' changes hold. It is equal at agents that agree. 16 hexadecimal digits; absent up to 0.1.3.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// operators' changes hold. It is equal at agents that agree. 16 hexadecimal digits.
     #[schemars(pattern(HEX_16))]
-    pub decisions: Option<String>,
+    pub decisions: String,
     pub members: Vec<MemberJson>,
     /// Sorted by service, member and id.
     pub instances: Vec<InstanceJson>,

@@ -53,8 +53,8 @@ fn value(stats: &StatsJson, name: &str) -> u64 {
     stats.stats.get(name).or_else(|| stats.http.get(name)).copied().unwrap_or_default()
 }
 
-/// How much a counter has grown lately, without the failures that `doctor` and other commands have caused. An agent of
-/// 0.1.3 has no earlier values, so its counters count since its start.
+/// How much a counter has grown lately, without the failures that `doctor` and other commands have caused. Without
+/// earlier values, a counter counts since the agent's start.
 fn recent_growth(stats: &StatsJson, name: &str) -> u64 {
     let earlier = stats.earlier.as_ref().and_then(|earlier| earlier.values.get(name)).filter(|_| name != LEFT_OUT);
     let of_questions =

@@ -14,7 +14,7 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
 /// How the decisions of the other agents compare with those of the agent that is asked.
 #[derive(PartialEq, Eq, Default, Debug)]
 pub(super) enum DecisionComparison {
-    /// No agent that tells its decisions has other ones. Earlier releases and programs with the library tell none.
+    /// No agent that tells its decisions has other ones. Programs with the library tell none.
     #[default]
     Equal,
     /// These agents differed twice, while the own decisions stayed the same.
@@ -77,8 +77,8 @@ mod tests {
 
     #[test]
     fn an_agent_differs_only_if_it_tells_another_hash_while_the_own_one_rests() {
-        let [b, old]: [MemberJson; 2] = ["b", "old"].map(|name| typed(member(json!({ "member": name }))));
-        let second = |own, of_b| DecisionRound::of(own, vec![(&b, Some(of_b)), (&old, None)]).conclude(1);
+        let [b, library]: [MemberJson; 2] = ["b", "library"].map(|name| typed(member(json!({ "member": name }))));
+        let second = |own, of_b| DecisionRound::of(own, vec![(&b, Some(of_b)), (&library, None)]).conclude(1);
         assert_eq!(second([1, 1], 1), DecisionComparison::Equal);
         assert_eq!(second([1, 2], 2), DecisionComparison::Equal, "a write has arrived between the questions");
         assert_eq!(second([1, 1], 2), DecisionComparison::Different(vec!["b".to_owned()]));

@@ -104,7 +104,7 @@ pub(super) fn about_versions(report: &mut DoctorReport, members: &MembersJson) {
     let members: Vec<_> = members.members.iter().filter(|member| member.state == MemberState::Reachable).collect();
     let mut by_release = BTreeMap::<_, Vec<String>>::new();
     for member in &members {
-        let release = versions::release_of(member);
+        let release = &*member.software;
         by_release.entry((versions::order(release), release)).or_default().push(member.member.to_string());
     }
     let Some(((_, latest), _)) = by_release.pop_last() else { return };

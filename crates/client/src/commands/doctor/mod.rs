@@ -112,6 +112,11 @@ impl DoctorReport {
         self.say(Grade::Ok, check, found, "");
     }
 
+    /// The error already says what would help: a token, a key, or a running member.
+    fn skip(&mut self, check: &str, failure: &CliFailure) {
+        self.say(Grade::Skipped, check, failure.to_string().replace(ASK_DOCTOR, ""), "");
+    }
+
     pub(super) fn into_findings(self) -> Vec<Value> {
         self.findings
     }
@@ -200,9 +205,9 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     if let Ok(told) = api.read::<IdentityJson>("/v2/identity").await {
         report.needs_identities = told.mode == IdentityMode::Refuse;
         about_identities(&mut report, &told);
-        // An agent of 0.1.3 has no such route.
-        if let Ok(spread) = spread_within(api, RULES_COMPARED_WITHIN).await {
-            about_spread_of_rules(&mut report, &spread);
+        match spread_within(api, RULES_COMPARED_WITHIN).await {
+            Ok(spread) => about_spread_of_rules(&mut report, &spread),
+            Err(failure) => report.skip("rules", &failure),
         }
     }
     examine(&mut report, api, "member", "/v2/agent", &[about_itself]).await?;
@@ -216,19 +221,13 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
     examine(&mut report, api, "services", EVERY_SERVICE, &[about_services, about_gone_services, about_failover])
         .await?;
-    // An agent of a release has no such route.
-    if let Ok(sources) = api.read("/v2/sources").await {
-        about_sources(&mut report, &sources);
-    }
+    examine(&mut report, api, "sources", "/v2/sources", &[about_sources]).await?;
     if report.has_large_records {
         report.say(Grade::Skipped, "addresses", "to read all instances would double the agent's memory", "");
     } else {
         examine(&mut report, api, "addresses", "/v2/view", &[about_addresses, about_weights, about_marks]).await?;
     }
-    // An agent of 0.1.4 has no such route.
-    if let Ok(mismatches) = api.read("/v2/address-mismatches").await {
-        about_mismatches(&mut report, &mismatches);
-    }
+    examine(&mut report, api, "listeners", "/v2/address-mismatches", &[about_mismatches]).await?;
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));
     examine(&mut report, api, "counters", "/v2/stats", &[about_certificates, about_stats, about_restart, about_shared])
@@ -263,8 +262,7 @@ async fn examine<T: DeserializeOwned>(
         // If the agent refuses a request, the token has no rights, and the command ends. A refused request for the keys
         // does not end it, because this request needs more rights than the others.
         Err(failure) if failure.exit == Exit::Refused && check != "keys" => return Err(failure),
-        // The error already says what would help: a token, a key, or a running member.
-        Err(failure) => report.say(Grade::Skipped, check, failure.to_string().replace(ASK_DOCTOR, ""), ""),
+        Err(failure) => report.skip(check, &failure),
     }
     Ok(())
 }

@@ -22,7 +22,7 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
         format!("tidings explain {}", row.map_or(name, |row| &row.service))
     };
     let last_resorts = situation::of_services(services).last_resorts;
-    let unhealthy = names(&|row| row.healthy == 0 && row.called.unwrap_or(0) == 0);
+    let unhealthy = names(&|row| row.healthy == 0 && row.called == 0);
     let kept = names(&|row| row.kept.is_some() && row.healthy > 0);
     if let Some(first) = last_resorts.first() {
         let next = format!("these calls fail if the instances are gone; {}", explain(first));
@@ -30,7 +30,7 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
         report.say(Grade::Wrong, "services", found, next);
     }
     let dead = match &services.outages {
-        // An agent of an earlier release lists no outages, and nor does one that has reached no other member.
+        // An agent that has reached no other member lists no outages.
         Some(all) if !services.stale => {
             let outages: BTreeSet<_> = all.iter().map(outage_name).collect_tree();
             unhealthy.iter().filter(|name| outages.contains(*name)).cloned().collect()

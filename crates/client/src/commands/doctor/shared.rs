@@ -18,8 +18,6 @@ const CHECK: &str = "shared";
 
 pub(super) fn about_shared(report: &mut DoctorReport, stats: &StatsJson) {
     let of = |name: &str| stats.stats.get(name).copied().unwrap_or_default();
-    // An agent of 0.1.3 has only the first of these gauges, and no route for `tidings withheld`.
-    let is_current = stats.stats.contains_key("agent_not_taken");
     let (withheld, not_taken) = (of("agent_withheld"), of("agent_not_taken"));
     let (changes, entries, lead) =
         (of("agent_operator_changes"), of("agent_lasting_entries"), of("agent_rank_lead_seconds"));
@@ -28,10 +26,7 @@ pub(super) fn about_shared(report: &mut DoctorReport, stats: &StatsJson) {
         (
             withheld > 0,
             format!("withheld entries, which may have been removed or had a revoked holder: {withheld}"),
-            match is_current {
-                true => "tidings withheld lists them; then tidings withheld register, or tidings withheld discard",
-                false => "register those in withheld.jsonl again that are still wanted, delete that file, and restart",
-            },
+            "tidings withheld lists them; then tidings withheld register, or tidings withheld discard",
         ),
         (
             not_taken > 0,
@@ -55,7 +50,7 @@ pub(super) fn about_shared(report: &mut DoctorReport, stats: &StatsJson) {
         ),
     ];
     let found: Vec<_> = findings.into_iter().filter(|(is_so, ..)| *is_so).collect();
-    if found.is_empty() && is_current {
+    if found.is_empty() {
         report.ok(CHECK, "no entry is withheld or left without an agent, and no limit is near");
     }
     for (_, found, next) in found {

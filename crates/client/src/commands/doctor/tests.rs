@@ -95,14 +95,14 @@ fn wire_versions_that_do_not_overlap_are_wrong_and_mixed_software_warns() {
 
 #[test]
 fn members_of_older_releases_are_named_with_their_release() {
-    let member = |name: &str, software: &str, wire: u8| json!({ "member": name, "state": "reachable", "software": software, "wire": [1, wire] });
+    let member = |name: &str, software: &str| json!({ "member": name, "state": "reachable", "software": software });
     let look = |members: &[Value]| found(|report| about_versions(report, &list(members))).swap_remove(0);
-    let (a, b) = (member("a", "0.1.0", 1), member("b", "0.1.0", 2));
+    let (a, b) = (member("a", "0.1.6"), member("b", "0.2.0"));
     let (grade, told) = look(&[a.clone(), b.clone()]);
-    assert!(grade == "warn" && told.contains("older than 0.1.2 are 0.1.1 (a)"), "{told}");
-    let (_, told) = look(&[member("d", "0.1.10", 2), b.clone(), member("c", "0.1.3", 2), a]);
-    assert!(told.contains("older than 0.1.10 are 0.1.1 (a), 0.1.2 (b), 0.1.3 (c)"), "{told}");
-    assert!(look(&[b]).1.contains("all run 0.1.2"));
+    assert!(grade == "warn" && told.contains("older than 0.2.0 are 0.1.6 (a)"), "{told}");
+    let (_, told) = look(&[member("d", "0.2.10"), b.clone(), member("c", "0.2.3"), a]);
+    assert!(told.contains("older than 0.2.10 are 0.1.6 (a), 0.2.0 (b), 0.2.3 (c)"), "{told}");
+    assert!(look(&[b]).1.contains("all run 0.2.0"));
 }
 
 // The advice is a command to paste, and `explain` refuses `--namespace`.
@@ -231,9 +231,8 @@ fn each_gauge_of_shared_instances_warns_from_its_threshold_with_the_way_out() {
         ("agent_rank_lead_seconds", 3_601, "a clock that is or was wrong"),
     ] {
         let look = |value: u64| {
-            let (mut report, mut stats) = (DoctorReport::default(), json!({ "agent_not_taken": 0 }));
-            stats[gauge] = value.into();
-            about_shared(&mut report, &counters(stats));
+            let mut report = DoctorReport::default();
+            about_shared(&mut report, &counters(json!({ gauge: value })));
             assert_eq!(report.findings.len(), 1, "{gauge}");
             (text(&report.findings[0], "/result"), text(&report.findings[0], "/next"))
         };
@@ -241,13 +240,6 @@ fn each_gauge_of_shared_instances_warns_from_its_threshold_with_the_way_out() {
         let (result, next) = look(threshold);
         assert!(result == "warn" && next.contains(way_out), "{gauge}: {result} {next}");
     }
-}
-
-#[test]
-fn the_advice_for_an_agent_of_0_1_3_names_its_file_of_withheld_entries() {
-    let mut report = DoctorReport::default();
-    about_shared(&mut report, &counters(json!({ "agent_withheld": 1 })));
-    assert!(text(&report.findings[0], "/next").contains("withheld.jsonl"));
 }
 
 fn warnings(now: Value, earlier: Value) -> Vec<String> {

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use hyper::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -15,8 +14,6 @@ use crate::v2::RulesSpreadJson;
 /// How long reachable members may take to get new rules.
 const RULES_CONFIRMED_WITHIN: Duration = Duration::from_secs(10);
 
-const PATH: &str = "/v2/identity/rules";
-
 /// Asks until all reachable members have the agent's rules, or the time is over.
 pub(in crate::commands) async fn spread_within(
     api: &AgentClient,
@@ -25,31 +22,24 @@ pub(in crate::commands) async fn spread_within(
     let ends_at = Instant::now() + wait;
     loop {
         // The agent waits before it answers that a member lacks them.
-        let spread: RulesSpreadJson = api.read(PATH).await?;
+        let spread: RulesSpreadJson = api.read("/v2/identity/rules").await?;
         if spread.without_rules.is_empty() || Instant::now() >= ends_at {
             return Ok(spread);
         }
     }
 }
 
-/// Which members have the agent's rules; `None` if the agent is too old to tell.
-pub(super) struct RulesConfirmation(Option<RulesSpreadJson>);
+/// Which members have the agent's rules.
+pub(super) struct RulesConfirmation(RulesSpreadJson);
 
 impl RulesConfirmation {
     pub(super) async fn wait(api: &AgentClient) -> Result<Self, CliFailure> {
-        if api.send_any_status(Method::GET, PATH, None, Duration::ZERO).await?.status == StatusCode::METHOD_NOT_ALLOWED
-        {
-            tracing::warn!(
-                "this agent cannot tell which members have the rules; upgrade it, or name another with --api"
-            );
-            return Ok(Self(None));
-        }
-        Ok(Self(Some(spread_within(api, RULES_CONFIRMED_WITHIN).await?)))
+        spread_within(api, RULES_CONFIRMED_WITHIN).await.map(Self)
     }
 
     /// Prints what was done, with the members. Fails if a reachable one lacks the rules.
     pub(super) async fn report(self, screen: &Screen<'_>, done: &str, mut result: Value) -> Result<(), CliFailure> {
-        let Some(spread) = self.0 else { return screen.result(done, &result).await };
+        let Self(spread) = self;
         result["spread"] = json!(spread);
         let line = format!("{done}; members with the rules: {}", named(&spread.with_rules));
         screen.result(&line, &result).await?;

@@ -65,7 +65,7 @@ impl RulesSigner {
         for sent in &self.told.signed_rules {
             let signed = SignedRules::try_from(sent).map_err(|error| RulesError::Malformed(error.to_string()));
             match signed.and_then(|signed| book.add_passed_on(signed, self.files.authorities())) {
-                // An agent of 0.1.3 keeps what a revoked operator has signed. It must not be signed again.
+                // What a revoked operator has signed is skipped, so that it is not signed again.
                 Ok(_) | Err(RulesError::Revoked(_)) => {}
                 Err(error) => return Err(unverified(error)),
             }

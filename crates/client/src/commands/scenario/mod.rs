@@ -41,9 +41,7 @@ pub(super) async fn run(args: ScenarioArgs, output: &Output) -> Result<(), CliFa
     let api = AgentClient::of(&args.api)?;
     let takes = args.lasts + LAST_ANSWERS_WAIT;
     let body = json!(MeasureRequestJson { duration_ms: millis(args.lasts) });
-    let answer = with_progress(api.send(Method::POST, "/v2/measure", Some(&body), takes), takes).await;
-    let answer: Value =
-        answer.map_err(|failure| if failure.exit == Exit::NotFound { too_old(&api) } else { failure })?;
+    let answer: Value = with_progress(api.send(Method::POST, "/v2/measure", Some(&body), takes), takes).await?;
     let measurement = serde_json::from_value(answer).map_err(|error| {
         let next = "is it a tidings agent, of this version?";
         CliFailure::new(Exit::Failed, format!("the answer of {} is no measurement: {error}; {next}", api.address()))
@@ -64,11 +62,6 @@ fn parse_lasts(text: &str) -> Result<Duration, String> {
         return Err(format!("must be 1s to {}m, not {text}", MEASURE_FOR_MAX.as_secs() / 60));
     }
     Ok(lasts)
-}
-
-fn too_old(api: &AgentClient) -> CliFailure {
-    let next = "upgrade it, or name a newer agent with --api; the other members need no upgrade";
-    CliFailure::new(Exit::Failed, format!("the agent at {} is too old to measure its cluster; {next}", api.address()))
 }
 
 /// Waits for `work`, which should take the time `takes`. Counts the seconds on standard error, if that is a terminal.

@@ -51,7 +51,8 @@ async fn read_services(api: &AgentClient, names: impl Iterator<Item = &String>) 
     // The members come last, so that they include the owner of each instance. They also tell why an agent that has not
     // joined has refused a service.
     let MembersJson { stale, members } = api.read(MEMBERS).await?;
-    let mut view = ViewJson { stale, fingerprint: String::new(), decisions: None, members, instances: Vec::new() };
+    let (fingerprint, decisions) = (String::new(), String::new());
+    let mut view = ViewJson { stale, fingerprint, decisions, members, instances: Vec::new() };
     for service in services.into_iter().filter(|_| !stale) {
         let (is_stale, instances) = service?;
         view.stale |= is_stale;

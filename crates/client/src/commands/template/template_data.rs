@@ -56,9 +56,8 @@ pub(super) struct TemplateInstance {
     pub(super) weight: u64,
     pub(super) healthy: bool,
     pub(super) kept: bool,
-    /// `None` from an agent of 0.1.1.
     #[serde(skip)]
-    gets_calls: Option<bool>,
+    gets_calls: bool,
     pub(super) status: String,
     pub(super) unhealthy_reason: String,
     pub(super) zone: String,
@@ -134,11 +133,7 @@ impl TemplateData {
         service: Option<&str>,
         scope: &LookupScope,
     ) -> impl Iterator<Item = &TemplateInstance> {
-        let has_healthy: BTreeSet<&String> =
-            self.within(service, scope).filter(|one| one.healthy).map(|one| &one.service).collect_tree();
-        let by_old_rule =
-            move |one: &TemplateInstance| one.healthy || (one.kept && !has_healthy.contains(&one.service));
-        self.within(service, scope).filter(move |one| one.gets_calls.unwrap_or_else(|| by_old_rule(one)))
+        self.within(service, scope).filter(|one| one.gets_calls)
     }
 }
 
@@ -190,7 +185,7 @@ fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<Templ
         weight: record.weight.into(),
         healthy: listed.healthy,
         kept: listed.kept,
-        gets_calls: listed.gets_calls,
+        gets_calls: listed.gets_calls.unwrap_or(listed.healthy),
         status: record.status.as_str().to_owned(),
         unhealthy_reason: listed.unhealthy_reason.clone().unwrap_or_default(),
         zone: zone.unwrap_or_default().to_owned(),
@@ -240,7 +235,8 @@ pub(super) mod tests {
                         "status": { "state": "passing" } },
         });
         for (name, value) in more.as_object().into_iter().flatten() {
-            let is_listing = matches!(name.as_str(), "healthy" | "kept" | "unhealthy_reason" | "member" | "member_id");
+            let is_listing =
+                ["healthy", "kept", "gets_calls", "unhealthy_reason", "member", "member_id"].contains(&name.as_str());
             let place = if is_listing { &mut listed } else { &mut listed["record"] };
             place[name] = value.clone();
         }
@@ -250,7 +246,8 @@ pub(super) mod tests {
     pub(in super::super) fn scene(instances: &[Value]) -> TemplateData {
         let members = [of_member("b", ""), of_member("a", "eu")];
         let agent = fixture::agent(json!({ "member": of_member("a", "eu") }));
-        let view = json!({ "stale": false, "fingerprint": "", "members": members, "instances": instances });
+        let view =
+            json!({ "stale": false, "fingerprint": "", "decisions": "", "members": members, "instances": instances });
         TemplateData::of(&typed(agent), &typed(view))
     }
 
@@ -273,13 +270,13 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn the_last_known_good_are_called_only_once_no_healthy_one_is_left() {
-        let out = json!({ "healthy": false, "kept": true, "unhealthy_reason": "member_down" });
+    fn an_instance_is_called_if_the_agent_says_so_or_else_if_it_is_healthy() {
+        let kept = |gets_calls: bool| json!({ "healthy": false, "kept": true, "gets_calls": gets_calls });
         let gone = json!({ "healthy": false, "unhealthy_reason": "critical" });
         let all = [
             listed("web", "1", "10.0.0.1", json!({})),
-            listed("web", "2", "10.0.0.2", out.clone()),
-            listed("db", "3", "10.0.0.3", out),
+            listed("web", "2", "10.0.0.2", kept(false)),
+            listed("db", "3", "10.0.0.3", kept(true)),
             listed("db", "4", "10.0.0.4", gone),
         ];
         let scene = scene(&all);
