@@ -4,8 +4,8 @@
 //!
 //! - [`services`] holds the service instances that local programs registered, with their checks.
 //! - [`checks`] runs the health checks.
-//! - [`server`] serves the HTTP APIs: `/v2`, those of other registries, xDS, metrics, and the web page. [`http`] is its
-//!   transport.
+//! - [`server`] serves the HTTP APIs: `/v2`, those of other registries, xDS, metrics, and the web page. [`http`] has its
+//!   tokens.
 //! - [`dns`] answers DNS queries from the view.
 //!
 //! This registers an instance with a check:
@@ -36,53 +36,14 @@
 // The code is in three internal crates, which compile side by side: `base`, `api` and `cli`.
 
 pub mod http {
-    //! The transport below the agent's APIs: connections, TLS, tokens, request bodies and their limits.
-    //!
-    //! [`crate::server`] joins it with the APIs.
+    //! The HTTP server, and the types that its configuration needs.
 
-    pub mod body {
-        //! Reads JSON bodies as Consul's clients write them: keys in upper or lower case, with or without underscores.
-
-        pub use tidings_agent_base::formats::json_body::{BodyError, JsonBody, parse};
-    }
-
-    #[doc(hidden)]
-    pub use tidings_agent_api::consul::consul_check_ignored;
-    pub use tidings_agent_api::consul::{consul_check, consul_service};
-    #[cfg(feature = "etcd")]
-    #[doc(hidden)]
-    pub use tidings_agent_api::etcd;
-    #[cfg(feature = "eureka")]
-    #[doc(hidden)]
-    pub use tidings_agent_api::eureka;
-    pub use tidings_agent_api::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};
-    #[cfg(feature = "nacos")]
-    #[doc(hidden)]
-    pub use tidings_agent_api::nacos;
-    pub use tidings_agent_api::v2::STREAMS_MAX;
-    #[cfg(feature = "xds")]
-    #[doc(hidden)]
-    pub use tidings_agent_api::xds;
-    #[cfg(feature = "zookeeper")]
-    #[doc(hidden)]
-    pub use tidings_agent_api::zookeeper;
-    pub use tidings_agent_base::catalog::index::VANISHED_SERVICES_MAX;
-    #[doc(hidden)]
-    pub use tidings_agent_base::formats::prefixes;
+    pub use tidings_agent_base::http::auth;
     pub use tidings_agent_base::http::config::ConfigEntry;
-    pub use tidings_agent_base::http::request_json::BODY_BYTES_MAX;
-    pub use tidings_agent_base::http::unfinished::BODIES_BYTES_MAX;
-    pub use tidings_agent_base::http::{WRITE_BYTES_MIN, WRITE_WAIT_MAX, auth, query};
 
     #[doc(no_inline)]
     pub use crate::server;
 }
 
-#[doc(hidden)]
-pub use tidings_agent_api::ProgramPort;
 pub use tidings_agent_api::server;
 pub use tidings_agent_base::{checks, dns, services};
-#[doc(hidden)]
-pub use tidings_agent_base::{fallback, listeners, sources};
-#[doc(hidden)]
-pub use tidings_client::{connector, log, v2};

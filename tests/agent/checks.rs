@@ -19,11 +19,11 @@ use tidings_agent::checks::{
     AliasCheck, Check, CheckKind, CheckOutcome, CommandLine, GrpcCheck, HoldDown, HttpCheck, Level, OUTPUT_BYTES_MAX,
     TlsVerification, UdpCheck,
 };
-use tidings_agent::http::body::JsonBody;
-use tidings_agent::http::consul_check;
 use tidings_agent::services::{
     ExistingInstance, LocalCheck, LocalServiceError, LocalServices, Origin, ServiceDefinition,
 };
+use tidings_agent_api::consul::consul_check;
+use tidings_agent_base::formats::json_body::JsonBody;
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::task::JoinHandle;

@@ -854,7 +854,7 @@ async fn unsupported_requests_get_an_error_with_the_reason() {
     assert_eq!((answer.status, &answer.json()["error"]["code"]), (404, &json!("not_found")));
     let command = json!({"Name": "web", "Check": {"Args": ["id"], "Interval": "1s"}});
     assert_eq!(a.send("PUT", "/v1/agent/service/register", &[], command.to_string()).await.status, 400);
-    let long = vec![b' '; tidings_agent::http::BODY_BYTES_MAX + 1];
+    let long = vec![b' '; tidings_agent_base::http::request_json::BODY_BYTES_MAX + 1];
     assert_eq!(a.send("PUT", "/v1/agent/service/register", &[], long).await.status, 413);
 }
 

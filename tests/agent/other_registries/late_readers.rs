@@ -6,8 +6,8 @@ use rand::{RngExt as _, SeedableRng as _};
 use tidings::Instance;
 use tidings::driver::unix_ms;
 use tidings::registry::Registration;
-use tidings_agent::http::prefixes::PrefixTable;
-use tidings_agent::http::zookeeper::node::{EphemeralNode, NodeHead};
+use tidings_agent_api::zookeeper::node::{EphemeralNode, NodeHead};
+use tidings_agent_base::formats::prefixes::PrefixTable;
 
 use super::registries::zookeeper_client::{ZkClient, field};
 use super::*;

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use tidings::Instance;
 use tidings_agent::http::auth::Tokens;
-use tidings_agent::http::prefixes::PrefixTable;
 use tidings_agent::services::Maintenance;
+use tidings_agent_base::formats::prefixes::PrefixTable;
 use tokio::io::AsyncWriteExt as _;
 
 use super::zookeeper_client::{EPHEMERAL, ZkClient, ZkSession, field, int};

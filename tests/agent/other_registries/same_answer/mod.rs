@@ -13,10 +13,10 @@ use std::time::Duration;
 use tidings::driver::unix_ms;
 use tidings::registry::Registration;
 use tidings::test_cluster::TestCluster;
-use tidings_agent::fallback::Fallback;
-use tidings_agent::http::etcd::entry::EtcdEntry;
 use tidings_agent::services::LocalServices;
-use tidings_agent::sources::{PeerRegion, SourceAccess, Sources, SourcesConfig};
+use tidings_agent_api::etcd::entry::EtcdEntry;
+use tidings_agent_base::fallback::Fallback;
+use tidings_agent_base::sources::{PeerRegion, SourceAccess, Sources, SourcesConfig};
 use tidings_core::membership::MemberState;
 use tidings_core::records::Instance;
 
