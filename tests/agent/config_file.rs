@@ -125,6 +125,12 @@ fn shown(text: &str, variables: &[(&str, &str)], flags: &[&str]) -> String {
 }
 
 #[test]
+fn a_multi_line_string_from_windows_has_no_carriage_returns() {
+    let file = "[[service]]\nname = 'web'\naddr = 'h:80'\nmeta = { note = '''one\ntwo''' }\n";
+    assert_eq!(shown(&file.replace('\n', "\r\n"), &[], &[]), shown(file, &[], &[]));
+}
+
+#[test]
 fn tables_and_services_merge_entry_by_entry() {
     let file = "service = ['db:1', 'web:2']\njoin = ['127.0.0.1:1']\n[tags]\na = 1\nb = 1\nc = 1\n\
                 [tuning]\nevict_after = '301s'\ntries = 2\n[dns_ttl]\n'*' = '1s'";
@@ -183,7 +189,7 @@ fn the_usual_spellings_are_read_from_every_source() {
     let variables: Vec<_> = names.iter().zip(table).map(|(name, (_, value, _))| (name.as_str(), value)).collect();
     let flags = table.map(|(key, value, _)| format!("--{}={value}", key.replace('_', "-")));
     for text in [
-        shown(&format!("\u{feff}{}", file.replace('\n', "\r")), &[home], &[]),
+        shown(&format!("\u{feff}{}", file.replace('\n', "\r\n")), &[home], &[]),
         shown("", &[&variables[..], &[home]].concat(), &[]),
         shown("", &[home], &flags.each_ref().map(String::as_str)),
     ] {

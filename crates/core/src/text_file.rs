@@ -4,10 +4,11 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-/// Up to this size, the text is read into a buffer that never moves, so a caller can overwrite a secret in it.
-const SECRET_BYTES_MAX: u64 = 64 * 1024;
+use encoding_rs::UTF_8;
+use zeroize::{Zeroize as _, Zeroizing};
 
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+/// Up to this size, a file is read into a buffer that never moves, so no copy of a secret stays behind.
+const SECRET_BYTES_MAX: u64 = 64 * 1024;
 
 /// Why a file gives no text. No message contains a part of the file, or its name.
 #[derive(Debug, thiserror::Error)]
@@ -19,12 +20,9 @@ pub enum TextFileError {
     /// The file has more bytes than this limit.
     #[error("it is larger than the limit of {}", size(*.0))]
     TooLarge(u64),
-    /// The line with this number cannot be decoded.
-    #[error("line {0} is not UTF-8; save the file as UTF-8")]
-    Encoding(usize),
-    /// The line with this number has a zero byte.
-    #[error("line {0} has a zero byte: the file is binary, or UTF-16 without a byte order mark; save it as UTF-8")]
-    ZeroByte(usize),
+    /// The file has bytes that cannot be decoded.
+    #[error("it is not valid UTF-8; save it as UTF-8")]
+    Encoding,
 }
 
 impl From<TextFileError> for io::Error {
@@ -44,69 +42,43 @@ pub fn read_text_file(path: &Path, bytes_max: u64) -> Result<String, TextFileErr
     read_text(File::open(path)?, bytes_max)
 }
 
-/// Returns the text, with `\n` at the ends of lines and without a byte order mark. It may be UTF-8, or UTF-16 with a
-/// byte order mark, as PowerShell writes it.
+/// Reads at most `bytes_max` bytes, decodes them with [`decode_text`], and overwrites them.
 ///
 /// # Errors
 /// See [`TextFileError`].
 pub fn read_text(from: impl Read, bytes_max: u64) -> Result<String, TextFileError> {
-    String::from_utf8(read_text_bytes(from, bytes_max)?)
-        .map_err(|error| TextFileError::Encoding(line_after(&error.as_bytes()[..error.utf8_error().valid_up_to()])))
+    decode_text(&read_bytes(from, bytes_max)?)
 }
 
-/// Like [`read_text`], but bytes that are not UTF-8 stay as they are. This is for formats that skip such text.
+/// Like [`read_text`], but replaces bytes that cannot be decoded. This is for formats that skip such text.
 ///
 /// # Errors
 /// See [`TextFileError`].
-pub fn read_text_bytes(from: impl Read, bytes_max: u64) -> Result<Vec<u8>, TextFileError> {
-    let mut bytes = Vec::with_capacity(bytes_max.min(SECRET_BYTES_MAX) as usize + 1);
+pub fn read_text_lossy(from: impl Read, bytes_max: u64) -> Result<String, TextFileError> {
+    Ok(UTF_8.decode(&read_bytes(from, bytes_max)?).0.into_owned())
+}
+
+/// Decodes UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it. The text has no byte order mark. Its lines
+/// may end with `\r\n`.
+///
+/// # Errors
+/// [`TextFileError::Encoding`].
+pub fn decode_text(bytes: &[u8]) -> Result<String, TextFileError> {
+    let (text, _, is_invalid) = UTF_8.decode(bytes);
+    let mut text = text.into_owned();
+    if is_invalid {
+        text.zeroize();
+        return Err(TextFileError::Encoding);
+    }
+    Ok(text)
+}
+
+fn read_bytes(from: impl Read, bytes_max: u64) -> Result<Zeroizing<Vec<u8>>, TextFileError> {
+    let mut bytes = Zeroizing::new(Vec::with_capacity(bytes_max.min(SECRET_BYTES_MAX) as usize + 1));
     if from.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes)? as u64 > bytes_max {
         return Err(TextFileError::TooLarge(bytes_max));
     }
-    let mut bytes = match bytes[..] {
-        [0xff, 0xfe, ..] => from_utf16(bytes, u16::from_le_bytes)?,
-        [0xfe, 0xff, ..] => from_utf16(bytes, u16::from_be_bytes)?,
-        _ => bytes,
-    };
-    if bytes.starts_with(BYTE_ORDER_MARK) {
-        bytes.drain(..BYTE_ORDER_MARK.len());
-    }
-    unify_line_ends(&mut bytes);
-    if let Some(at) = bytes.iter().position(|byte| *byte == 0) {
-        return Err(TextFileError::ZeroByte(line_after(&bytes[..at])));
-    }
     Ok(bytes)
-}
-
-fn from_utf16(mut bytes: Vec<u8>, unit: fn([u8; 2]) -> u16) -> Result<Vec<u8>, TextFileError> {
-    let (units, odd_byte) = bytes.as_chunks();
-    let mut text = String::with_capacity(bytes.len());
-    for letter in char::decode_utf16(units.iter().copied().map(unit)) {
-        text.push(letter.map_err(|_| TextFileError::Encoding(line_after(text.as_bytes())))?);
-    }
-    if !odd_byte.is_empty() {
-        return Err(TextFileError::Encoding(line_after(text.as_bytes())));
-    }
-    // It may be a secret.
-    bytes.fill(0);
-    std::hint::black_box(&bytes);
-    Ok(text.into_bytes())
-}
-
-/// Replaces `\r\n` and `\r` by `\n`.
-fn unify_line_ends(bytes: &mut Vec<u8>) {
-    let mut follows_return = false;
-    bytes.retain_mut(|byte| {
-        let is_second_half = std::mem::replace(&mut follows_return, *byte == b'\r') && *byte == b'\n';
-        if follows_return {
-            *byte = b'\n';
-        }
-        !is_second_half
-    });
-}
-
-fn line_after(bytes: &[u8]) -> usize {
-    bytes.split(|byte| *byte == b'\n').count()
 }
 
 fn size(bytes: u64) -> String {
@@ -130,10 +102,10 @@ mod tests {
 
     #[test]
     fn an_error_names_its_cause() {
-        assert_eq!(error(b"x = 1\r# \xe4\n"), "line 2 is not UTF-8; save the file as UTF-8");
-        assert_eq!(read_text_bytes(&b"\xe4\r\n"[..], 1024).expect("it is not decoded"), b"\xe4\n");
-        assert!(error(b"x\0=\0").contains("UTF-16 without a byte order mark"));
-        assert!(error(b"\xff\xfex\0y").starts_with("line 1 "));
+        for invalid in [&b"x = 1\n# \xe4\n"[..], b"\xff\xfex\0y", b"\xff\xfe\0\xd8"] {
+            assert_eq!(error(invalid), "it is not valid UTF-8; save it as UTF-8");
+        }
+        assert_eq!(read_text_lossy(&b"\xe4\n"[..], 1024).expect("it is replaced"), "\u{fffd}\n");
         assert_eq!(error(&[b' '; 1025]), "it is larger than the limit of 1 KiB");
         assert!(read_text(&[b' '; 1024][..], 1024).is_ok());
         assert!(matches!(read_text(io::repeat(b' '), 1 << 20), Err(TextFileError::TooLarge(_))));
@@ -143,13 +115,12 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn a_file_gives_the_same_text_however_it_was_saved(clean in "[a-z ä😀\n]{0,20}", end in "\n|\r|\r\n") {
-            let plain = clean.replace('\n', &end);
+        fn a_file_gives_the_same_text_however_it_was_saved(plain in "[a-z ä😀\r\n]{0,20}") {
             let marked = format!("\u{feff}{plain}");
             let little: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
             let big: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
             for bytes in [plain.as_bytes(), marked.as_bytes(), &little, &big] {
-                prop_assert_eq!(&read_text(bytes, 1024).expect("it is text"), &clean);
+                prop_assert_eq!(&read_text(bytes, 1024).expect("it is text"), &plain);
             }
         }
     }

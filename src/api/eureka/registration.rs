@@ -8,10 +8,9 @@ use super::xml_body;
 use tidings_agent_base::catalog::metadata::set_metadata;
 use tidings_agent_base::checks::CHECK_SPAN_MAX;
 use tidings_agent_base::formats::json_body::{self, BodyError, JsonBody};
-use tidings_agent_base::http::request_json::BODY_BYTES_MAX;
 use tidings_core::ledger::StatusOverride;
 use tidings_core::records::{Endpoint, Instance, Key};
-use tidings_core::text_file::read_text;
+use tidings_core::text_file::decode_text;
 
 /// The metadata key with the [`EurekaDetails`] of an instance, as JSON.
 pub(super) const DETAILS: &str = tidings_core::ledger::metadata::EUREKA;
@@ -99,7 +98,7 @@ pub(super) fn local_id(app: &str, id: &str) -> Key {
 /// # Errors
 /// The error names the field that is missing or wrong.
 pub fn parse_registration(app: &str, bytes: &[u8]) -> Result<Instance, BodyError> {
-    let text = read_text(bytes, BODY_BYTES_MAX as u64).map_err(|error| BodyError(format!("the body: {error}")))?;
+    let text = decode_text(bytes).map_err(|error| BodyError(format!("the body: {error}")))?;
     let json =
         if text.trim_start().starts_with('<') { xml_body::parse(&text) } else { json_body::parse(text.as_bytes()) }?;
     let fields = JsonBody::of(&json)?.object("instance")?.ok_or_else(|| BodyError("instance is missing".into()))?;

@@ -13,6 +13,7 @@ use tidings_agent_base::services::{
 use tidings_core::grammar::split_words;
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, Key, MemberTags, TagError};
+use tidings_core::text_file::decode_text;
 use tokio::sync::mpsc;
 
 use crate::keys::{self, KeysCommand};
@@ -196,7 +197,7 @@ fn read_line(input: &mut impl BufRead) -> std::io::Result<Option<Result<String, 
         input.skip_until(b'\n')?;
         return Ok(Some(Err(ControlError::LineTooLong)));
     }
-    Ok(Some(String::from_utf8(bytes).map_err(|_| ControlError::NotText)))
+    Ok(Some(decode_text(&bytes).map_err(|_| ControlError::NotText)))
 }
 
 /// Executes control commands for one running node.
@@ -226,8 +227,7 @@ impl<'a> Control<'a> {
             Ok(line) => line,
             Err(error) => return (Some(jsonl::error(None, &error.to_string())), AfterCommand::Continue),
         };
-        // PowerShell puts a byte order mark before the first line.
-        let line = line.trim_start_matches('\u{feff}').trim();
+        let line = line.trim();
         if line.is_empty() {
             return (None, AfterCommand::Continue);
         }
@@ -469,7 +469,7 @@ mod tests {
 
     #[test]
     fn a_line_that_is_not_text_costs_only_itself() {
-        let read = lines(b"\xff\xfe\nstats\n\nx");
+        let read = lines(b"\xff\n\xef\xbb\xbfstats\n\nx");
         assert!(read[0].as_ref().unwrap_err().contains("UTF-8"));
         assert_eq!(read[1..], [Ok("stats".to_owned()), Ok(String::new()), Ok("x".to_owned())]);
     }

@@ -36,7 +36,7 @@ use super::identity_tls::IdentityTls;
 use super::keys::ClusterKey;
 pub use super::keys::DEVELOPMENT_KEY;
 use crate::identity::MemberIdentity;
-use tidings_core::text_file::read_text_bytes;
+use tidings_core::text_file::read_text_lossy;
 
 /// Files with the certificates for streams. Without them, certificates are derived from the cluster key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -458,7 +458,8 @@ const PEM_FILE_BYTES_MAX: u64 = 4 << 20;
 /// The text between the blocks may have any encoding.
 fn pem_text(path: &Path, what: &'static str) -> Result<Zeroizing<Vec<u8>>, PemError> {
     let file = std::fs::File::open(path).map_err(|error| file_error(path, what)(&error))?;
-    read_text_bytes(file, PEM_FILE_BYTES_MAX).map(Zeroizing::new).map_err(|error| file_error(path, what)(&error))
+    let text = read_text_lossy(file, PEM_FILE_BYTES_MAX).map_err(|error| file_error(path, what)(&error))?;
+    Ok(Zeroizing::new(text.into_bytes()))
 }
 
 /// Reads a private key from a PEM file.

@@ -69,7 +69,12 @@ impl RenderError {
 }
 
 pub(super) fn read_source(path: &Path) -> Result<String, RenderError> {
-    read_text_file(path, TEMPLATE_BYTES_MAX).map_err(|error| RenderError::at(path, error))
+    read_template(path).map_err(|error| RenderError::at(path, error))
+}
+
+/// The line ends of a template would be copied to its output.
+fn read_template(path: &Path) -> Result<String, TextFileError> {
+    Ok(read_text_file(path, TEMPLATE_BYTES_MAX)?.replace("\r\n", "\n"))
 }
 
 /// Checks that the template has no syntax error.
@@ -122,7 +127,7 @@ fn include(folder: &Path, name: &str) -> Result<Option<String>, Error> {
     if !is_below {
         return Err(Error::new(ErrorKind::InvalidOperation, format!("{name:?} is not below the template's folder")));
     }
-    match read_text_file(&folder.join(name), TEMPLATE_BYTES_MAX) {
+    match read_template(&folder.join(name)) {
         Ok(text) => Ok(Some(text)),
         Err(TextFileError::Io(error)) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::new(ErrorKind::InvalidOperation, format!("{name:?}: {error}"))),
