@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use tidings_core::grammar::parse_span;
+use tidings_core::grammar::{parse_size_or_zero, parse_span};
 
 /// A length of time: a number and one of `ns`, `us`, `ms`, `s`, `m`, `h`, `d`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -20,7 +20,7 @@ pub struct Share(pub f64);
 #[derive(Clone, Copy, PartialEq, PartialOrd, Debug)]
 pub struct Rate(pub f64);
 
-/// Bytes: a number and one of `B`, `KiB`, `MiB`.
+/// Bytes: a number and one of `B`, `kB`, `MB`, `GB`, `KiB`, `MiB`, `GiB`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Size(pub usize);
 
@@ -49,11 +49,13 @@ pub enum UnitError {
         /// The allowed range.
         range: &'static str,
     },
+    /// The text is no size.
+    #[error("{0}")]
+    Size(String),
 }
 
 const SPANS: &str = "ns, us, ms, s, m, h, d";
 const RATES: &str = "bit/s, kbit/s, Mbit/s, Gbit/s";
-const SIZES: &str = "B, KiB, MiB";
 
 /// The longest time span: 36,500 days. It is well within the range of the simulated clock.
 const SPAN_MAX: Duration = Duration::from_secs(36_500 * 86_400);
@@ -180,14 +182,8 @@ impl FromStr for Size {
     type Err = UnitError;
 
     fn from_str(text: &str) -> Result<Self, UnitError> {
-        let (number, unit) = split(text)?;
-        let bytes = match unit {
-            "B" | "" => 1.0,
-            "KiB" => 1024.0,
-            "MiB" => 1_048_576.0,
-            _ => return Err(UnitError::Unit { text: text.to_owned(), known: SIZES }),
-        };
-        Ok(Self((number * bytes) as usize))
+        let bytes = parse_size_or_zero(text).map_err(UnitError::Size)?;
+        Ok(Self(usize::try_from(bytes).unwrap_or(usize::MAX)))
     }
 }
 

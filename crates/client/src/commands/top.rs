@@ -334,7 +334,7 @@ fn list_table<R>(
     let cells: Vec<Vec<table::Cell>> =
         all.iter().map(|row| columns.iter().map(|column| (column.cell)(row)).collect()).collect();
     let widths = columns.iter().enumerate().map(|(index, column)| {
-        let widest = cells.iter().map(|row| row[index].0.chars().count()).max().unwrap_or_default();
+        let widest = cells.iter().map(|row| table::text_width(&row[index].0)).max().unwrap_or_default();
         widest.max(column.head.len())
     });
     let widths = table::fit(widths.collect(), width);

@@ -8,6 +8,7 @@ use tidings::registry::Origin;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::settings::estimate::Estimate;
+use unicode_width::UnicodeWidthChar as _;
 
 use super::changes::{ClusterChange, MemberInstance};
 use super::faults::fault_cell;
@@ -26,7 +27,7 @@ const RESET: &str = "\x1b[0m";
 const GAP: &str = "  ";
 
 /// Smallest width, in characters, to which a column is cut, so that its text stays readable.
-const COLUMN_CHARS_MIN: usize = 6;
+const COLUMN_WIDTH_MIN: usize = 6;
 
 /// Formats the view with colours, in at most `height` lines of at most `width` characters.
 pub fn render(shown: &ShownView, notice: Option<&str>, width: usize, height: usize) -> String {
@@ -249,15 +250,16 @@ pub fn table(heads: &[&str], rows: &[Vec<Cell>], width: usize) -> Vec<String> {
     let rows: Vec<Vec<Cell>> =
         rows.iter().map(|row| row.iter().map(|(text, style)| (printable(text), *style)).collect()).collect();
     let used: Vec<usize> = (0..heads.len()).filter(|&i| rows.iter().any(|row| !row[i].0.is_empty())).collect();
-    let natural = used.iter().map(|&i| rows.iter().map(|row| chars(&row[i].0)).chain([chars(heads[i])]).max());
+    let natural =
+        used.iter().map(|&i| rows.iter().map(|row| text_width(&row[i].0)).chain([text_width(heads[i])]).max());
     let widths = fit(natural.map(Option::unwrap_or_default).collect(), width);
     let line = |cell: &dyn Fn(usize) -> Cell| {
         let mut text = String::new();
-        for (n, (&column, &chars_max)) in used.iter().zip(&widths).enumerate() {
+        for (n, (&column, &width_max)) in used.iter().zip(&widths).enumerate() {
             let (cell, style) = cell(column);
-            let cell = cut(&cell, chars_max);
+            let cell = cut(&cell, width_max);
             let is_last = n + 1 == widths.len();
-            let padding = if is_last { 0 } else { chars_max - chars(&cell) + GAP.len() };
+            let padding = if is_last { 0 } else { width_max - text_width(&cell) + GAP.len() };
             text.push_str(&styled(style, &cell));
             text.extend(std::iter::repeat_n(' ', padding));
         }
@@ -274,7 +276,7 @@ pub(crate) fn fit(mut widths: Vec<usize>, width: usize) -> Vec<usize> {
     while total(&widths) > width {
         let columns = widths.len();
         match widths.iter_mut().max() {
-            Some(widest) if *widest > COLUMN_CHARS_MIN => *widest -= 1,
+            Some(widest) if *widest > COLUMN_WIDTH_MIN => *widest -= 1,
             _ if columns > 1 => widths.truncate(columns - 1),
             _ => return vec![width],
         }
@@ -286,16 +288,26 @@ fn styled(style: &str, text: &str) -> String {
     if style.is_empty() || text.is_empty() { text.to_owned() } else { format!("{style}{text}{RESET}") }
 }
 
-fn chars(text: &str) -> usize {
-    text.chars().count()
+/// The number of terminal cells that a text takes. It is a sum over characters, so that [`cut`] can count alike.
+pub(crate) fn text_width(text: &str) -> usize {
+    text.chars().map(char_width).sum()
 }
 
-pub(crate) fn cut(text: &str, chars_max: usize) -> String {
-    if chars(text) <= chars_max {
+/// A control character has no width of its own, and is printed as a replacement character.
+fn char_width(character: char) -> usize {
+    character.width().unwrap_or(1)
+}
+
+pub(crate) fn cut(text: &str, width_max: usize) -> String {
+    if text_width(text) <= width_max {
         return text.to_owned();
     }
-    let kept = text.chars().take(chars_max.saturating_sub(1));
-    kept.chain((chars_max > 0).then_some('…')).collect()
+    let mut used = 0;
+    let kept = text.chars().take_while(|character| {
+        used += char_width(*character);
+        used < width_max
+    });
+    kept.chain((width_max > 0).then_some('…')).collect()
 }
 
 /// Replaces characters that could control the terminal or change the direction of the text. Names come from other
@@ -415,9 +427,16 @@ web      web@node-2:8080  down    127.0.0.1:8080  node-2  yes, kept  1       eu,
             for height in 1..12 {
                 let text = plain(&render(&shown(), Some("a notice that is quite long"), width, height));
                 assert!(text.split('\n').count() <= height, "{width}x{height}:\n{text}");
-                assert!(text.split('\n').all(|line| chars(line) <= width), "{width}x{height}:\n{text}");
+                assert!(text.split('\n').all(|line| text_width(line) <= width), "{width}x{height}:\n{text}");
             }
         }
+    }
+
+    #[test]
+    fn wide_characters_take_two_cells() {
+        let rows = ["東京", "Osaka"].map(|zone| vec![(zone.to_owned(), ""), ("up".to_owned(), "")]);
+        assert_eq!(table(&["ZONE", "STATE"], &rows, 80)[1..], ["東京   up", "Osaka  up"]);
+        assert_eq!([3, 4, 6].map(|width| cut("東京都", width)), ["東…", "東…", "東京都"]);
     }
 
     #[test]

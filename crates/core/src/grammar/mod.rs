@@ -7,7 +7,7 @@ mod size;
 
 pub use self::address::{parse_socket_addr, with_default_port};
 pub use self::duration::{parse_go_span, parse_span};
-pub use self::size::{parse_size, size_in_words};
+pub use self::size::{parse_size, parse_size_or_zero, size_in_words};
 
 /// The most characters of a wrong text that a message repeats.
 const SHOWN_CHARS_MAX: usize = 128;

@@ -13,21 +13,37 @@ const UNITS: [(&str, u64); 8] = [
     ("GiB", 1 << 30),
 ];
 
-/// Reads a whole number of bytes above zero, with or without a unit such as `MiB`.
+/// Reads a number of bytes, with or without a unit such as `MiB`. With a larger unit than bytes, the number may have a
+/// fraction; the size is then rounded down.
+///
+/// # Errors
+/// A message that names the text, and how to write a size.
+pub fn parse_size_or_zero(text: &str) -> Result<u64, String> {
+    let trimmed = text.trim();
+    let unit = trimmed.trim_start_matches(|one: char| one.is_ascii_digit() || one == '.');
+    let number = &trimmed[..trimmed.len() - unit.len()];
+    let unit = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start())).map(|(_, bytes)| *bytes);
+    let text = shown(text);
+    let size = number.parse::<f64>().ok().zip(unit).filter(|(number, unit)| *unit > 1 || number.fract() == 0.0);
+    let Some((rounded, unit)) = size else {
+        return Err(format!("{text} is no size; write a number with B, kB, MB, GB, KiB, MiB or GiB, such as 32MiB"));
+    };
+    let bytes = match number.parse::<u64>() {
+        Ok(exact) => exact.checked_mul(unit),
+        Err(_) => u64::try_from((rounded * unit as f64) as u128).ok(),
+    };
+    bytes.ok_or_else(|| format!("{text} is too large; a size has at most {} bytes", u64::MAX))
+}
+
+/// Like [`parse_size_or_zero`], for a size above zero.
 ///
 /// # Errors
 /// A message that names the text, and how to write a size.
 pub fn parse_size(text: &str) -> Result<u64, String> {
-    let trimmed = text.trim();
-    let (number, unit) = trimmed.split_at(trimmed.find(|one: char| !one.is_ascii_digit()).unwrap_or(trimmed.len()));
-    let unit = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start()));
-    let text = shown(text);
-    let Some((_, unit)) = unit.filter(|_| number.bytes().any(|digit| digit != b'0')) else {
-        let form = "write a whole number above 0, with B, kB, MB, GB, KiB, MiB or GiB, such as 32MiB";
-        return Err(format!("{text} is no size; {form}"));
-    };
-    let bytes = number.parse::<u64>().ok().and_then(|number| number.checked_mul(*unit));
-    bytes.ok_or_else(|| format!("{text} is too large; a size has at most {} bytes", u64::MAX))
+    match parse_size_or_zero(text)? {
+        0 => Err(format!("{} is too small; write a size above 0, such as 32MiB", shown(text))),
+        bytes => Ok(bytes),
+    }
 }
 
 /// A size for people, such as `7.5 MiB`.
@@ -57,8 +73,13 @@ mod tests {
     }
 
     #[test]
+    fn a_size_may_have_a_fraction_or_be_zero() {
+        assert_eq!(["1.5MiB", "0.1KiB", "0"].map(parse_size_or_zero), [Ok(3 << 19), Ok(102), Ok(0)]);
+    }
+
+    #[test]
     fn a_wrong_size_is_named() {
-        for wrong in ["", "0", "-1", "1.5MiB", "MiB", "3 TB", "3é"] {
+        for wrong in ["", "0", "-1", "1.5", "1.2.3kB", "MiB", "3 TB", "3é"] {
             assert!(parse_size(wrong).unwrap_err().contains(&format!("{wrong:?}")));
         }
     }
