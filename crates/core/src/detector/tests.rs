@@ -394,7 +394,8 @@ fn a_reported_member_is_probed_again_each_period() {
     let acts = bench.run(after(3_000), |id| id != far, |_, accused| (accused == far).then_some((6, 0)));
     assert_eq!(confirmed_failures(&acts), [(far, Finding::Silent)]);
     let acts = bench.run(after(7_000), |_| true, |_, _| None);
-    assert!(acts.iter().any(|act| matches!(act, DetectorAction::Clear(id) if *id == far)), "{acts:?}");
+    let probes = acts.iter().filter(|act| matches!(act, DetectorAction::SendProbe { to, .. } if to.id == far));
+    assert!(probes.count() >= 4, "{acts:?}");
 }
 
 #[test]
