@@ -20,8 +20,8 @@ pub enum TextFileError {
     /// The file has more bytes than this limit.
     #[error("it is larger than the limit of {}", size(*.0))]
     TooLarge(u64),
-    /// The file has bytes that cannot be decoded.
-    #[error("it is not valid UTF-8; save it as UTF-8")]
+    /// The file has bytes that cannot be decoded, or that no line of text has.
+    #[error("it is not valid UTF-8 text; save it as UTF-8, with LF or CRLF at the ends of lines")]
     Encoding,
 }
 
@@ -66,7 +66,8 @@ pub fn read_text_lossy(from: impl Read, bytes_max: u64) -> Result<String, TextFi
 pub fn decode_text(bytes: &[u8]) -> Result<String, TextFileError> {
     let (text, _, is_invalid) = UTF_8.decode(bytes);
     let mut text = text.into_owned();
-    if is_invalid {
+    // A reader would take the rest of such a line for a comment or a value, and ignore it silently.
+    if is_invalid || text.trim_end().lines().any(|line| line.contains(['\0', '\r'])) {
         text.zeroize();
         return Err(TextFileError::Encoding);
     }
@@ -102,8 +103,8 @@ mod tests {
 
     #[test]
     fn an_error_names_its_cause() {
-        for invalid in [&b"x = 1\n# \xe4\n"[..], b"\xff\xfex\0y", b"\xff\xfe\0\xd8"] {
-            assert_eq!(error(invalid), "it is not valid UTF-8; save it as UTF-8");
+        for invalid in [&b"x = 1\n# \xe4\n"[..], b"\xff\xfex\0y", b"\xff\xfe\0\xd8", b"x\0=\0", b"# a\rx = 1\r"] {
+            assert!(error(invalid).starts_with("it is not valid UTF-8 text; save it as UTF-8"), "{invalid:?}");
         }
         assert_eq!(read_text_lossy(&b"\xe4\n"[..], 1024).expect("it is replaced"), "\u{fffd}\n");
         assert_eq!(error(&[b' '; 1025]), "it is larger than the limit of 1 KiB");
@@ -115,7 +116,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn a_file_gives_the_same_text_however_it_was_saved(plain in "[a-z ä😀\r\n]{0,20}") {
+        fn a_file_gives_the_same_text_however_it_was_saved(plain in "([a-z ä😀\n]|\r\n){0,20}") {
             let marked = format!("\u{feff}{plain}");
             let little: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
             let big: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
