@@ -181,7 +181,7 @@ fn the_usual_spellings_are_read_from_every_source() {
         ("data_dir", "~/td", "data_dir = \"/home/me/td\""),
         ("drain_timeout", "1m30s", "drain_timeout = \"1m30s\""),
         ("bind", "localhost", "bind = \"localhost\""),
-        ("http", ":8510", "http = [\":8510\"]"),
+        ("http", ":8510", "http = \":8510\""),
     ];
     let home = ("HOME", "/home/me");
     let file: String = table.iter().map(|(key, value, _)| format!("{key} = {value:?}\n")).collect();

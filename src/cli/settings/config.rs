@@ -302,6 +302,8 @@ fn line(setting: &Arg, matches: &ArgMatches) -> String {
     match values.as_slice() {
         [] => format!("# {key} is not set"),
         [value] if is_boolean(setting) => format!("{key} = {value}"),
+        // The manual writes a single address in this form.
+        [value] if key == "http" => format!("{key} = {}", quoted(value)),
         values if is_list(setting) => format!("{key} = [{}]", values.iter().map(quoted).collect::<Vec<_>>().join(", ")),
         [value, ..] => format!("{key} = {}", quoted(value)),
     }
