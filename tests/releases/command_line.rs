@@ -18,6 +18,7 @@ pub(crate) struct CommandLine<'a> {
 pub(crate) struct Finished {
     pub(crate) code: Option<i32>,
     pub(crate) text: String,
+    #[allow(dead_code, reason = "the simulator's tests do not read it")]
     pub(crate) errors: String,
 }
 

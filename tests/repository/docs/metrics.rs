@@ -39,7 +39,7 @@ fn open_metrics(http: &str) -> String {
     response
 }
 
-/// The rows of the page by their series. Deprecated names have none.
+/// The rows of the page by their series.
 fn rows(metrics: &str) -> BTreeMap<String, String> {
     let comments =
         |word: &'static str| metrics.lines().filter_map(move |line| line.strip_prefix(word)?.split_once(' '));
@@ -53,7 +53,7 @@ fn rows(metrics: &str) -> BTreeMap<String, String> {
         };
         (series.clone(), format!("| `{series}`{remark} | {help} |"))
     };
-    comments("# HELP ").filter(|(_, help)| !help.starts_with("Deprecated: ")).map(row).collect()
+    comments("# HELP ").map(row).collect()
 }
 
 fn series(line: &str) -> Option<&str> {
