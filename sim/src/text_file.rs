@@ -21,6 +21,5 @@ pub fn read(path: impl AsRef<Path>) -> Result<String, String> {
 
 /// Like [`read`], with another limit for the size.
 pub(crate) fn read_at_most(path: &Path, mib_max: u64) -> Result<String, String> {
-    let text = read_text_file(path, mib_max << 20).map_err(|error| format!("{}: {error}", path.display()))?;
-    Ok(text.replace("\r\n", "\n"))
+    read_text_file(path, mib_max << 20).map_err(|error| format!("{}: {error}", path.display()))
 }

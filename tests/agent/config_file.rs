@@ -189,7 +189,7 @@ fn the_usual_spellings_are_read_from_every_source() {
     let variables: Vec<_> = names.iter().zip(table).map(|(name, (_, value, _))| (name.as_str(), value)).collect();
     let flags = table.map(|(key, value, _)| format!("--{}={value}", key.replace('_', "-")));
     for text in [
-        shown(&format!("\u{feff}{}", file.replace('\n', "\r\n")), &[home], &[]),
+        shown(&format!("\u{feff}{}", file.replace('\n', "\r")), &[home], &[]),
         shown("", &[&variables[..], &[home]].concat(), &[]),
         shown("", &[home], &flags.each_ref().map(String::as_str)),
     ] {

@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use encoding_rs::UTF_8;
-use zeroize::{Zeroize as _, Zeroizing};
+use zeroize::Zeroizing;
 
 /// Up to this size, a file is read into a buffer that never moves, so no copy of a secret stays behind.
 const SECRET_BYTES_MAX: u64 = 64 * 1024;
@@ -20,8 +20,8 @@ pub enum TextFileError {
     /// The file has more bytes than this limit.
     #[error("it is larger than the limit of {}", size(*.0))]
     TooLarge(u64),
-    /// The file has bytes that cannot be decoded, or that no line of text has.
-    #[error("it is not valid UTF-8 text; save it as UTF-8, with LF or CRLF at the ends of lines")]
+    /// The file has bytes that cannot be decoded, or a zero byte.
+    #[error("it is not valid UTF-8 text; save it as UTF-8")]
     Encoding,
 }
 
@@ -58,20 +58,23 @@ pub fn read_text_lossy(from: impl Read, bytes_max: u64) -> Result<String, TextFi
     Ok(UTF_8.decode(&read_bytes(from, bytes_max)?).0.into_owned())
 }
 
-/// Decodes UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it. The text has no byte order mark. Its lines
-/// may end with `\r\n`.
+/// Decodes UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it. The text has no byte order mark, and its
+/// lines end with `\n`.
 ///
 /// # Errors
 /// [`TextFileError::Encoding`].
 pub fn decode_text(bytes: &[u8]) -> Result<String, TextFileError> {
     let (text, _, is_invalid) = UTF_8.decode(bytes);
-    let mut text = text.into_owned();
-    // A reader would take the rest of such a line for a comment or a value, and ignore it silently.
-    if is_invalid || text.trim_end().lines().any(|line| line.contains(['\0', '\r'])) {
-        text.zeroize();
+    let text = Zeroizing::new(text.into_owned());
+    if is_invalid || text.contains('\0') {
         return Err(TextFileError::Encoding);
     }
-    Ok(text)
+    Ok(with_line_feeds(&text))
+}
+
+/// Replaces `\r\n` and `\r` by `\n`. Neither buffer grows, so no copy of a secret stays behind.
+fn with_line_feeds(text: &str) -> String {
+    Zeroizing::new(text.split("\r\n").collect::<Vec<_>>().join("\n")).replace('\r', "\n")
 }
 
 fn read_bytes(from: impl Read, bytes_max: u64) -> Result<Zeroizing<Vec<u8>>, TextFileError> {
@@ -103,7 +106,7 @@ mod tests {
 
     #[test]
     fn an_error_names_its_cause() {
-        for invalid in [&b"x = 1\n# \xe4\n"[..], b"\xff\xfex\0y", b"\xff\xfe\0\xd8", b"x\0=\0", b"# a\rx = 1\r"] {
+        for invalid in [&b"x = 1\n# \xe4\n"[..], b"\xff\xfex\0y", b"\xff\xfe\0\xd8", b"x\0=\0"] {
             assert!(error(invalid).starts_with("it is not valid UTF-8 text; save it as UTF-8"), "{invalid:?}");
         }
         assert_eq!(read_text_lossy(&b"\xe4\n"[..], 1024).expect("it is replaced"), "\u{fffd}\n");
@@ -116,12 +119,13 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn a_file_gives_the_same_text_however_it_was_saved(plain in "([a-z ä😀\n]|\r\n){0,20}") {
+        fn a_file_gives_the_same_text_however_it_was_saved(clean in "[a-z ä😀\n]{0,20}", end in "\n|\r|\r\n") {
+            let plain = clean.replace('\n', &end);
             let marked = format!("\u{feff}{plain}");
             let little: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
             let big: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
             for bytes in [plain.as_bytes(), marked.as_bytes(), &little, &big] {
-                prop_assert_eq!(&read_text(bytes, 1024).expect("it is text"), &plain);
+                prop_assert_eq!(&read_text(bytes, 1024).expect("it is text"), &clean);
             }
         }
     }

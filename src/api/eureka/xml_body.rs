@@ -32,8 +32,8 @@ fn content(reader: &mut Reader<&[u8]>, mut fields: Map<String, Value>, depth: us
                 let attributes = enabled.map(|enabled| ("@enabled".to_owned(), enabled.value.into())).into_iter();
                 fields.insert(start.name().0.to_owned(), content(reader, attributes.collect(), depth + 1)?);
             }
-            Event::Text(part) => text += &part.xml10_content(),
-            Event::CData(part) => text += &part.xml10_content(),
+            Event::Text(part) => text += &part,
+            Event::CData(part) => text += &part,
             Event::GeneralRef(name) => text += &unescape(&format!("&{};", &*name))?,
             Event::Eof if depth > 0 => return Err("an element is not closed".into()),
             Event::End(_) | Event::Eof => break,

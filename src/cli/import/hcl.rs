@@ -179,7 +179,7 @@ impl<'a> Parser<'a> {
                 if is_indented && text.lines().all(|line| line.starts_with(indentation)) {
                     text = text.split_inclusive('\n').map(|line| &line[indentation.len()..]).collect();
                 }
-                return Ok(text.replace("\r\n", "\n"));
+                return Ok(text);
             }
             text += line;
         }
@@ -229,7 +229,6 @@ mod tests {
             ("a { }\na = [{ b = 1 }] c = 1 c = 2", json!({ "a": [{}, { "b": 1 }], "c": 2 })),
             ("a \"b\" c { d = 1 } /*/ */", json!({ "a": { "b": { "c": { "d": 1 } } } })),
             (r#"a = "\"\\\n\u00e9 ${X:-"y"} %{x} $" b = 1"#, json!({ "a": "\"\\\né ${X:-\"y\"} %{x} $", "b": 1 })),
-            ("a = <<-END\r\n  b\r\n  END\r\nc = 1 # d\r\n", json!({ "a": "b\n", "c": 1 })),
             ("a = <<END\n b\nEND\nb = <<-END\n   c\n  d\n  END\n", json!({ "a": " b\n", "b": " c\nd\n" })),
         ] {
             assert_eq!(parse(text), Ok(expected), "{text}");

@@ -49,8 +49,7 @@ impl ConfigFile {
 
     /// Parses the content of a configuration file. `path` only appears in errors.
     pub(crate) fn parse(path: &Path, text: &str, settings: &[Arg]) -> Result<Self, Vec<FileError>> {
-        // The parser keeps the line ends of a multi-line string, such as the script of a check.
-        let text = &tidings_client::toml_spaces::with_plain_spaces(&text.replace("\r\n", "\n"));
+        let text = &tidings_client::toml_spaces::with_plain_spaces(text);
         let reader = ConfigFileReader { path, text, settings };
         let table = DeTable::parse(text).map_err(|error| {
             let place = reader.place(error.span().map_or(0, |span| span.start));

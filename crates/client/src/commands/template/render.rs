@@ -69,12 +69,7 @@ impl RenderError {
 }
 
 pub(super) fn read_source(path: &Path) -> Result<String, RenderError> {
-    read_template(path).map_err(|error| RenderError::at(path, error))
-}
-
-/// The line ends of a template would be copied to its output.
-fn read_template(path: &Path) -> Result<String, TextFileError> {
-    Ok(read_text_file(path, TEMPLATE_BYTES_MAX)?.replace("\r\n", "\n"))
+    read_text_file(path, TEMPLATE_BYTES_MAX).map_err(|error| RenderError::at(path, error))
 }
 
 /// Checks that the template has no syntax error.
@@ -127,7 +122,7 @@ fn include(folder: &Path, name: &str) -> Result<Option<String>, Error> {
     if !is_below {
         return Err(Error::new(ErrorKind::InvalidOperation, format!("{name:?} is not below the template's folder")));
     }
-    match read_template(&folder.join(name)) {
+    match read_text_file(&folder.join(name), TEMPLATE_BYTES_MAX) {
         Ok(text) => Ok(Some(text)),
         Err(TextFileError::Io(error)) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::new(ErrorKind::InvalidOperation, format!("{name:?}: {error}"))),
