@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use tidings_core::membership::MemberState;
+use tidings_core::wire::WIRE_REQUIRED;
 
 use super::decisions::DecisionComparison;
 use super::{DoctorReport, Grade, NAMED_MAX, named};
@@ -115,6 +116,11 @@ pub(super) fn about_versions(report: &mut DoctorReport, members: &MembersJson) {
     if oldest > newest {
         let found = format!("wire versions do not overlap: some need {oldest}, some speak only up to {newest}");
         report.say(Grade::Wrong, "versions", found, "upgrade the older ones, in steps");
+    } else if newest < WIRE_REQUIRED {
+        let too_old = members.iter().filter(|member| member.wire[1] < WIRE_REQUIRED);
+        let names: Vec<String> = too_old.map(|member| member.member.to_string()).collect();
+        let found = format!("too old for messages, queries and shared instances: {}", named(&names));
+        report.say(Grade::Wrong, "versions", found, "upgrade these members to 0.1.6 first");
     } else if !older.is_empty() {
         let found = format!("mixed: older than {latest} are {}", named(&older));
         report.say(Grade::Warn, "versions", found, "fine during an upgrade; end it by upgrading these members");

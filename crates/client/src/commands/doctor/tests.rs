@@ -88,14 +88,15 @@ fn wire_versions_that_do_not_overlap_are_wrong_and_mixed_software_warns() {
         let members = list(&members);
         found(|report| about_versions(report, &members))[0].0.clone()
     };
-    assert_eq!(look(vec![member("1", [1, 1]), member("1", [1, 1])]), "ok");
-    assert_eq!(look(vec![member("1", [1, 1]), member("2", [1, 2])]), "warn");
-    assert_eq!(look(vec![member("1", [1, 1]), member("3", [2, 3])]), "wrong");
+    assert_eq!(look(vec![member("1", [1, 4]), member("1", [1, 4])]), "ok");
+    assert_eq!(look(vec![member("1", [1, 4]), member("2", [1, 5])]), "warn");
+    assert_eq!(look(vec![member("1", [1, 4]), member("3", [5, 6])]), "wrong");
+    assert_eq!(look(vec![member("0.1.4", [1, 3]), member("0.2.0", [1, 4])]), "wrong");
 }
 
 #[test]
 fn members_of_older_releases_are_named_with_their_release() {
-    let member = |name: &str, software: &str| json!({ "member": name, "state": "reachable", "software": software });
+    let member = |name: &str, software: &str| json!({ "member": name, "state": "reachable", "software": software, "wire": [1, 4] });
     let look = |members: &[Value]| found(|report| about_versions(report, &list(members))).swap_remove(0);
     let (a, b) = (member("a", "0.1.6"), member("b", "0.2.0"));
     let (grade, told) = look(&[a.clone(), b.clone()]);
