@@ -13,8 +13,7 @@ const UNITS: [(&str, u64); 8] = [
     ("GiB", 1 << 30),
 ];
 
-/// Reads a number of bytes, with or without a unit such as `MiB`. With a larger unit than bytes, the number may have a
-/// fraction; the size is then rounded down.
+/// Reads a number of bytes, with or without a unit such as `MiB`. A fraction of a byte is rounded down.
 ///
 /// # Errors
 /// A message that names the text, and how to write a size.
@@ -24,7 +23,7 @@ pub fn parse_size_or_zero(text: &str) -> Result<u64, String> {
     let number = &trimmed[..trimmed.len() - unit.len()];
     let unit = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start())).map(|(_, bytes)| *bytes);
     let text = shown(text);
-    let size = number.parse::<f64>().ok().zip(unit).filter(|(number, unit)| *unit > 1 || number.fract() == 0.0);
+    let size = number.parse::<f64>().ok().zip(unit);
     let Some((rounded, unit)) = size else {
         return Err(format!("{text} is no size; write a number with B, kB, MB, GB, KiB, MiB or GiB, such as 32MiB"));
     };
@@ -79,7 +78,7 @@ mod tests {
 
     #[test]
     fn a_wrong_size_is_named() {
-        for wrong in ["", "0", "-1", "1.5", "1.2.3kB", "MiB", "3 TB", "3é"] {
+        for wrong in ["", "0", "-1", "0.5", "1.2.3kB", "MiB", "3 TB", "3é"] {
             assert!(parse_size(wrong).unwrap_err().contains(&format!("{wrong:?}")));
         }
     }
