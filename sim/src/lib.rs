@@ -39,7 +39,6 @@
 mod acquaintance;
 pub mod agents;
 pub mod compare;
-#[doc(hidden)]
 mod dead_members;
 pub mod experiment;
 pub mod fault;

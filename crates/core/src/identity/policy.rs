@@ -9,8 +9,8 @@ use super::{IdentityName, matches_pattern};
 /// In the services of a rule, this stands for the identity's own name.
 const OWN_NAME: &str = "{name}";
 
-/// Begins a pattern for topics among the services of a rule. Members of 0.1.3 refuse rules with an unknown key, and no
-/// name of a service has this character, so they take such a rule and ignore its topics.
+/// Begins a pattern for topics among the services of a rule. Signed rules have this form on disk and on the wire.
+/// No name of a service has this character.
 const TOPIC_MARK: char = '\u{1}';
 
 /// Who may do what. Whatever no rule allows is forbidden, except to operators.

@@ -253,7 +253,7 @@ pub enum MissingStory {
     #[error("{0} has the details, but did not answer within {STORY_WAIT:?}")]
     NoAnswer(String),
     /// The member answered without a story.
-    #[error("{0} returned no details: it is busy, no longer has them, or runs an older version")]
+    #[error("{0} returned no details: it is busy, or no longer has them")]
     Unknown(String),
 }
 

@@ -163,7 +163,7 @@ impl Joining {
             .then_some(self.lacks_records)
     }
 
-    /// Notes how long a page has taken. A member of 0.1.3 refuses a request whose answer it has not sent within 5 s.
+    /// Notes how long a page has taken. A sender that gives up on a slow answer ends its stream, as for a refusal.
     pub(in crate::node) fn note_page(&mut self, now: Time, result: &Result<Bytes, StreamFailure>) {
         self.failed_pulls = if result.is_ok() { 0 } else { self.failed_pulls.saturating_add(1) };
         let may_be_large = match result {
