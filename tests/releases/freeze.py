@@ -227,8 +227,9 @@ def write_lists(commit: str, programs: Path) -> None:
     (documented.FOLDER / "names.txt").write_text("")
     data = HERE / commit / "data.txt"
     environment = {**os.environ, "FREEZE_RELEASE": commit, "FREEZE_PROGRAMS": str(programs)}
+    filters = ["each_release_stored", "names_of_the_last_release"]
     for command, target in [("test", "releases"), ("test-sim", "simulator")]:
-        tests = ["cargo", command, "--locked", "--test", target, "_release_", "--", "--test-threads", "1"]
+        tests = ["cargo", command, "--locked", "--test", target, "--", *filters, "--test-threads", "1"]
         subprocess.run(tests, cwd=ROOT, env=environment, check=True)
     data.write_text("".join(sorted(set(data.read_text().splitlines(keepends=True)))))
 

@@ -200,3 +200,7 @@ pub(crate) const NODE_LOG: &str = "tidings";
 /// The `tracing` target of a member's start, join and drain, and of the loss and return of services.
 #[doc(hidden)]
 pub const LIFECYCLE_LOG: &str = "tidings::lifecycle";
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../tests/releases/documented/programs.md")]
+struct ProgramsOfTheLastRelease;
