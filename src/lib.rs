@@ -4,8 +4,8 @@
 //!
 //! - [`services`] holds the service instances that local programs registered, with their checks.
 //! - [`checks`] runs the health checks.
-//! - [`server`] serves the HTTP APIs: `/v2`, those of other registries, xDS, metrics, and the web page. [`http`] has its
-//!   tokens.
+//! - [`server`] serves the HTTP APIs: `/v2`, those of other registries, xDS, metrics, and the web page. [`http`] has
+//!   its tokens.
 //! - [`dns`] answers DNS queries from the view.
 //!
 //! This registers an instance with a check:

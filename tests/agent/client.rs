@@ -150,7 +150,7 @@ fn member(name: &str, state: &str) -> Value {
     json!({
         "member": name, "member_id": format!("{name:0>16}"), "addr": "127.0.0.1:7900", "zone": "eu", "state": state,
         "is_self": name == "a", "evidence_ms": 1_200, "generation": "1.0",
-        "software": env!("CARGO_PKG_VERSION"), "wire": [1, 2],
+        "software": env!("CARGO_PKG_VERSION"), "wire": [1, 4],
     })
 }
 

@@ -20,6 +20,7 @@ AROUND_FRAGMENT = """```rust
 # async fn main() -> Result<(), Box<dyn std::error::Error>> {{
 # let cluster = tidings::test_cluster::TestCluster::start(["a"]).await?;
 # let registry = cluster.member("a");
+# let _cache = registry.register(tidings::Instance::on_port("cache", 1)?).await?;
 {code}# Ok(())
 # }}
 ```
