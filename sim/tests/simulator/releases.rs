@@ -28,7 +28,7 @@ fn what_each_release_stored_opens() {
             let files = files_below(&copy.path().join(folder));
             found.extend(files.into_iter().filter(opens).map(|file| format!("{folder}: {folder}/{file}")));
         }
-        // A result of `tune` also opens if only its keys for older releases are read. Then the page has no flags.
+        // That a result of `tune` opens does not yet show that its advice was read.
         sim.run("tidings-sim report results/tune.json --output tune.html");
         let page = fs::read_to_string(copy.path().join("tune.html")).unwrap_or_default();
         let advised = captured(r"--tuning (\w+=[\w.]+)", &page);
@@ -57,6 +57,8 @@ fn the_names_of_the_last_release_still_work() {
     sim.run("tidings-sim run scenarios/plain.toml --result result.json");
     let result = fs::read(copy.path().join("result.json")).expect("the result is written");
     let result: Value = serde_json::from_slice(&result).expect("JSON");
-    found.extend(result["figures"].as_object().expect("an object").keys().map(|name| format!("simulator: {name}")));
+    let figures = result["figures"].as_object().expect("an object");
+    let applying = figures.iter().filter(|(_, value)| !value.is_null());
+    found.extend(applying.map(|(name, _)| format!("simulator: {name}")));
     release.require_names(Program::Simulator, &found);
 }
