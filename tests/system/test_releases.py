@@ -17,8 +17,15 @@ def too_old_agent():
     return program_of(TOO_OLD_RELEASE)
 
 
-@step("mixed-releases")
-@pytest.mark.parametrize("part", ["keys", "identities", "moves"])
+@pytest.mark.parametrize(
+    "part",
+    [
+        pytest.param("keys", marks=step("mixed-releases")),
+        pytest.param("moves", marks=step("mixed-releases")),
+        # Its 50,000 signed messages need both cores.
+        pytest.param("identities", marks=step("mixed-releases", runs_alone=True)),
+    ],
+)
 def test_a_mixed_cluster(part, last_agent, tidings):
     script("tests/releases/mixed.py", "--only", part, TIDINGS=tidings)
 

@@ -79,7 +79,7 @@ COMPATIBILITY = [
     Step("stopping", "tidings run stops real servers without a lost call", 25),
     Step("kubernetes-api", "imports from a real API server", 15, "openssl dig", runs_alone=True),
     Step("applications", "applications for Java and Go", 240, runs_alone=True),
-    Step("mixed-releases", "members of the last release in one cluster with today's", 30, runs_alone=True),
+    Step("mixed-releases", "members of the last release in one cluster with today's", 30),
     Step("identities-upgrade", "a cluster of the last release turns identities on"),
     Step("too-old", "a member of 0.1.4 is refused, and the log says why"),
     Step("first-release", "the data of the first release is converted, also under kill -9", 15),
