@@ -10,7 +10,7 @@ pub(super) fn typed<T: DeserializeOwned>(json: Value) -> T {
 pub(super) fn member(keys: Value) -> Value {
     let usual = json!({
         "member": "a", "member_id": "id-a", "addr": "10.0.0.1:7900", "zone": "", "state": "reachable",
-        "is_self": false, "generation": "1.0", "software": "1", "wire": [1, 1],
+        "is_self": false, "generation": "1.0", "software": "1", "wire": [1, 4],
     });
     merged(usual, keys)
 }

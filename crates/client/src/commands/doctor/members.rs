@@ -125,7 +125,7 @@ pub(super) fn about_versions(report: &mut DoctorReport, members: &MembersJson) {
         let found = format!("mixed: older than {latest} are {}", named(&older));
         report.say(Grade::Warn, "versions", found, "fine during an upgrade; end it by upgrading these members");
     } else {
-        report.ok("versions", format!("all run {latest}"));
+        report.ok("versions", format!("all reachable members run {latest}"));
     }
 }
 
