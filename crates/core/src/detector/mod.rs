@@ -484,6 +484,11 @@ impl Detector {
         self.suspicions.suspect_of(number)
     }
 
+    /// Notes that a helper's claim to reach a suspect has no proof yet, so it delays the next suspicion only briefly.
+    pub(crate) fn note_unproven_claim(&mut self, suspect: NodeId) {
+        self.suspicions.backoffs.stop_doubling(suspect);
+    }
+
     /// Probes a member at once, because there is reason to doubt that it is alive.
     pub(crate) fn probe_now(&mut self, now: Time, id: NodeId, roster: &Roster) {
         self.begin_attempt(now, id, roster);

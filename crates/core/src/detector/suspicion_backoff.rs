@@ -74,6 +74,13 @@ impl SuspicionBackoffs {
         backoff.cleared_by = by;
     }
 
+    /// Makes the next delay of a member the shortest one.
+    pub(super) fn stop_doubling(&mut self, id: NodeId) {
+        if let Some(backoff) = self.by_member.get_mut(&id) {
+            backoff.cleared_count = 0;
+        }
+    }
+
     /// Delays the next final check of a member: if it were repeated at once, chance would find the member gone in the
     /// end.
     pub(super) fn note_final_check(&mut self, id: NodeId, until: Time) {

@@ -38,6 +38,11 @@ fn liars_do_harm_only_if_a_check_is_left_out() {
 }
 
 #[test]
+fn a_dead_member_is_found_in_time_although_liars_repeat_their_claim_to_reach_it() {
+    assert_eq!(harm(109, None), None);
+}
+
+#[test]
 fn only_the_quota_limits_invented_members() {
     for left_out in [None, Some(IdentityCheck::Quota)] {
         let mut world = world(1);

@@ -79,7 +79,9 @@ impl Node {
         let report =
             StatusUpdate { subject, generation, turn: incarnation | 1, finding: Finding::Silent, by, witnesses: 0 };
         self.send_updates(helper, 0, &[report], out);
-        if !is_in_time {
+        if is_in_time {
+            self.detector.note_unproven_claim(subject);
+        } else {
             let suspect = self.describe(suspect.id);
             self.note_refusal(IdentityCheck::HelperClaim, helper.id, |helper| {
                 format!("the claim of {helper} that it reaches {suspect}, because no refutation has come")
