@@ -128,8 +128,8 @@ STEPS = {step.name: step for steps in KINDS.values() for step in steps}
 
 # These run only with `--release`, or by their names. All others together must stay within two hours on two cores.
 MEASURING = {*(step.name for step in BENCHMARK), "layers", "planted", "tune-holds", "tune-safe"}
-PACKAGING = {"packages", "install-from-source", "install"}
-MANY_FRAMEWORKS = {"applications", "faults", "rollouts", "runtimes", "stopping"}
+PACKAGING = {"machines", "packages", "install-from-source", "install"}
+MANY_FRAMEWORKS = {"applications", "conformance", "faults", "rollouts", "runtimes", "stopping", "zookeeper-nacos"}
 ONLY_FOR_RELEASE = MEASURING | PACKAGING | MANY_FRAMEWORKS
 
 if __name__ == "__main__":
