@@ -9,6 +9,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::ops::{Bound, Deref, DerefMut};
 use std::sync::Arc;
 
+use tidings_agent_base::catalog::caller::CallerMachine;
 use tidings_agent_base::catalog::changes::{ChangeCursor, Changes};
 use tidings_agent_base::catalog::packed::{UnpackedCopy, unpack, unpack_differences};
 use tidings_core::collect::CollectTree as _;
@@ -57,6 +58,8 @@ pub(crate) struct LazyStore<S> {
     services: BTreeMap<Arc<str>, FollowedService>,
     evicted: EvictedEntries,
     cursor: ChangeCursor,
+    /// The machine of the clients that read the store.
+    caller: CallerMachine,
 }
 
 struct FollowedService {
@@ -69,7 +72,23 @@ struct FollowedService {
 
 impl<S: EntryStore> LazyStore<S> {
     pub(crate) fn new(store: S) -> Self {
-        Self { store, services: BTreeMap::new(), evicted: EvictedEntries::default(), cursor: ChangeCursor::default() }
+        Self {
+            store,
+            services: BTreeMap::new(),
+            evicted: EvictedEntries::default(),
+            cursor: ChangeCursor::default(),
+            caller: CallerMachine::Own,
+        }
+    }
+
+    /// Call this before the first update.
+    pub(crate) fn for_clients_on(self, caller: CallerMachine) -> Self {
+        Self { caller, ..self }
+    }
+
+    #[cfg(feature = "etcd")]
+    pub(crate) const fn caller(&self) -> CallerMachine {
+        self.caller
     }
 
     /// Takes over all changes of the view so far.
@@ -81,6 +100,7 @@ impl<S: EntryStore> LazyStore<S> {
     /// Takes the present snapshots of services that may have changed.
     pub(crate) fn update(&mut self, snapshots: Vec<Arc<Service>>) {
         for snapshot in snapshots {
+            let snapshot = snapshot.seen_from(self.caller);
             let mut service = self.services.remove(snapshot.name()).unwrap_or_else(|| FollowedService {
                 snapshot: Arc::new(Service::empty(snapshot.name())),
                 is_read: false,

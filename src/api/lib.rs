@@ -3,6 +3,8 @@
 //!
 //! This crate is internal: it may change in any release, but for what `tidings-agent` re-exports.
 
+#[cfg(any(feature = "etcd", feature = "eureka", feature = "zookeeper"))]
+mod by_machine;
 pub mod consul;
 #[cfg(feature = "etcd")]
 #[doc(hidden)]

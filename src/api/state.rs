@@ -118,6 +118,12 @@ impl HttpState {
         }
     }
 
+    /// Where the address of the HTTP server lets most clients be expected.
+    #[cfg(any(feature = "etcd", feature = "zookeeper"))]
+    pub(crate) fn usual_caller(&self) -> tidings_core::view::CallerMachine {
+        tidings_core::view::CallerMachine::of(self.addr.ip(), None)
+    }
+
     /// What a client with this token may do; `None` if nothing.
     pub(crate) fn access_of(&self, token: Option<&str>) -> TokenAccess {
         let open = TokenAccess { scope: Some(TokenScope::Write), ..TokenAccess::default() };

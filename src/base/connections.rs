@@ -10,6 +10,8 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 
+use crate::catalog::caller::CallerMachine;
+
 /// Maximum number of open connections; fewer if the process may open fewer file descriptors. At the limit, the
 /// connection that has been idle for longest is closed for a new one, or the oldest blocking query is answered early.
 pub const CONNECTIONS_MAX: u64 = 65_536;
@@ -84,6 +86,7 @@ fn connection_limits(limit: u64) -> (u64, u64) {
 #[derive(Clone, Copy, Default, Debug)]
 pub struct ClientOrigin {
     pub is_loopback: bool,
+    pub machine: CallerMachine,
     /// Whether the client has presented a valid certificate.
     pub has_certificate: bool,
     /// The server's second address, if the client has connected to that. It is on loopback, and has no TLS.

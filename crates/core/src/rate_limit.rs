@@ -89,6 +89,7 @@ impl WarningLimiter {
             Warning::Cloned { .. } => 4,
             Warning::ForgedRecord { .. } => 6,
             Warning::MemberTooOld { .. } => 7,
+            Warning::ReachesItself { .. } => 8,
             Warning::NoSeedAnswers { .. } | Warning::OlderThanPeers { .. } | Warning::IdReplaced { .. } => 5,
         };
         let about = (kind, from);

@@ -6,6 +6,7 @@ use crate::error::LocalServiceError;
 use tidings_core::identity::{InstancePolicy, matches_pattern};
 use tidings_core::ledger::Replica;
 use tidings_core::records::Instance;
+use tidings_core::view::CallerMachine;
 
 /// The rights of one write. The caller collects them beforehand, so the state machine calls nothing to check them.
 #[derive(Clone, Debug)]
@@ -18,6 +19,8 @@ pub struct WriteRights {
     pub policy: Option<InstancePolicy>,
     /// Whether the agent takes no changes from other members.
     pub is_holder_only: bool,
+    /// The machine of the client; `None` if the agent writes for itself.
+    pub client: Option<CallerMachine>,
 }
 
 /// The services that a token may write.
@@ -31,7 +34,7 @@ pub struct TokenLimit {
 
 impl WriteRights {
     /// A write at an agent without tokens and without a policy.
-    pub const OPEN: Self = Self { has_token: false, limit: None, policy: None, is_holder_only: false };
+    pub const OPEN: Self = Self { has_token: false, limit: None, policy: None, is_holder_only: false, client: None };
 
     /// Checks that the client may write a service.
     pub fn require_service(&self, service: &str) -> Result<(), LocalServiceError> {

@@ -16,7 +16,7 @@ pub const CONSUL_ORIGINAL: &str = "tidings-consul";
 pub const HOLDER_ZONE: &str = "tidings-holder-zone";
 
 /// No client may set these keys.
-pub const RULE_KEYS: [&str; 11] = [
+pub const RULE_KEYS: [&str; 12] = [
     ETCD_LEASE,
     EUREKA,
     ZOOKEEPER,
@@ -28,6 +28,7 @@ pub const RULE_KEYS: [&str; 11] = [
     HOLDER_ONLY,
     HOLDER_ZONE,
     Instance::LEASE_EXPIRED,
+    Instance::MACHINE,
 ];
 
 /// Refuses an instance whose client has set metadata that decides which write counts.

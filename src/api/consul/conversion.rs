@@ -22,6 +22,7 @@ use tidings_agent_base::formats::consul_original::{ConsulAddress, ConsulOriginal
 use tidings_agent_base::services::{
     EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices,
 };
+use tidings_client::output::calls::ON_REMOTE_LOOPBACK;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};
@@ -377,6 +378,7 @@ fn status_check<'a>(
         return None;
     }
     let why = match listed.member.state {
+        _ if listed.is_out_of_reach() => Cow::Owned(format!("it is {ON_REMOTE_LOOPBACK}")),
         _ if listed.is_healthy() => Cow::Borrowed("it is registered at another agent now"),
         MemberState::Reachable => Cow::Borrowed(listed.one.instance.status.as_str()),
         state => Cow::Owned(format!("its member is {state}")),

@@ -37,6 +37,7 @@ use digest::digest;
 use query::ConsulQuery;
 pub use register::consul_service;
 use summaries::ConsulSummaries;
+use tidings_agent_base::catalog::caller::all_for_caller;
 use tidings_agent_base::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
 use tidings_agent_base::catalog::memo::InstanceMemo;
 use tidings_agent_base::catalog::spellings::Spellings;
@@ -112,7 +113,7 @@ impl ConsulApi {
     /// The services that have this name in any case. They come from the fallback while it is active.
     fn services_named(&self, name: &str, query: &ConsulQuery) -> Vec<Arc<Service>> {
         let kept = self.http.fallback.services_named(&self.http.within(&query.scope), &name.to_ascii_lowercase());
-        kept.unwrap_or_else(|| self.shapes.spellings.services(name, &query.scope))
+        all_for_caller(kept.unwrap_or_else(|| self.shapes.spellings.services(name, &query.scope)))
     }
 
     /// Waits as the query asks, and returns the change index for the response. Data that is read afterwards is at least

@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::filter::{FilterSchema, RequestFilter};
 use super::shape::ConsulNode;
 use super::{ConsulApi, JSON, NAMESPACE_DEFAULT};
+use tidings_agent_base::catalog::caller::{CallerMachine, caller};
 use tidings_agent_base::catalog::index::WatchedSubject;
 use tidings_agent_base::catalog::regions::region_named;
 use tidings_agent_base::formats::consul_original::ConsulOriginal;
@@ -97,8 +98,17 @@ impl ConsulQuery {
         index: u64,
         body: impl FnOnce() -> Bytes,
     ) -> Response {
+        let is_for_this_client = match subject {
+            WatchedSubject::Service(name) if caller() != CallerMachine::Own => {
+                api.shapes.spellings.services(name, &self.scope).iter().any(|service| service.has_loopback())
+            }
+            _ => false,
+        };
         let subject = subject.within(&self.scope);
-        if subject.subject == WatchedSubject::Abroad || !self.parameters.has_only(&CACHEABLE_PARAMETERS) {
+        if is_for_this_client
+            || subject.subject == WatchedSubject::Abroad
+            || !self.parameters.has_only(&CACHEABLE_PARAMETERS)
+        {
             return with_index(index, body());
         }
         let cached = api.indexes.cached_response(subject, kind);

@@ -11,6 +11,7 @@ use super::revision::{self, KeySetHash, KeySetStamp, RevisionClock};
 use super::watched_ranges::WatchedRanges;
 use crate::lazy_store::{DerivedEntry, EntryStore, LazyStore};
 use crate::state::HttpState;
+use tidings_agent_base::catalog::caller::CallerMachine;
 use tidings_agent_base::catalog::changes::{Changes, Topic};
 use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease};
 use tidings_agent_base::catalog::packed::{UnpackedCopy, unpack};
@@ -49,12 +50,13 @@ pub(super) struct SharedKeyspace {
 }
 
 impl SharedKeyspace {
-    pub(super) fn start(http: &HttpState) -> Arc<Self> {
+    pub(super) fn start(http: &HttpState, caller: CallerMachine) -> Arc<Self> {
         let cluster_id = xxhash_rust::xxh3::xxh3_64(http.cluster.as_bytes());
         let header = ResponseHeader { cluster_id, member_id: http.registry.id().0, revision: 0, raft_term: 1 };
         let (prefixes, clock) =
             (http.apis.prefixes.clone(), RevisionClock::new(http.registry.name(), http.registry.peer().nonce));
-        let mut keyspace = LazyStore::new(Keyspace { header, prefixes, clock, ..Keyspace::default() });
+        let mut keyspace =
+            LazyStore::new(Keyspace { header, prefixes, clock, ..Keyspace::default() }).for_clients_on(caller);
         keyspace.started_at = keyspace.next_revision(None);
         // Watchers from before a restart must learn which of their keys were deleted in the meantime.
         let saved = http.registry.saved_view().map(|saved| saved.reader().scoped(LookupScope::all()).services());
@@ -366,6 +368,7 @@ impl LazyStore<Keyspace> {
     /// Passes through the keys of the last start on the way to the `present` ones. The saved view lacks those of `me`.
     fn restore(&mut self, saved: Vec<Arc<Service>>, present: Vec<Arc<Service>>, me: NodeId) {
         self.update(saved);
+        let present: Vec<_> = present.iter().map(|service| service.seen_from(self.caller())).collect();
         for own in present.iter().flat_map(|service| unpack(service, |one| one.member.peer.id == me)) {
             for entry in self.entries_of(&own) {
                 if !entry.is_hidden && !self.exists(&entry.name) {

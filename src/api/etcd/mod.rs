@@ -39,6 +39,8 @@ use self::messages::{
     AuthenticateRequest, AuthenticateResponse, MemberListResponse, RangeRequest, RangeResponse, StatusResponse,
 };
 use super::state::HttpState;
+use crate::by_machine::ByMachine;
+use tidings_agent_base::catalog::caller::{CallerMachine, caller};
 use tidings_agent_base::connections::ClientOrigin;
 use tidings_agent_base::http::auth::TokenScope;
 use tidings_agent_base::http::error_response::json;
@@ -53,28 +55,50 @@ const ETCD_VERSION: &str = "3.6.0";
 const STREAM_REQUEST_BYTES_MAX: usize = 4_096;
 
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
-    let keyspace = SharedKeyspace::start(http);
-    let sessions = lease::start_sessions(http);
-    let agents = EtcdAgents::start(http);
+    let (sessions, agents) = (lease::start_sessions(http), Arc::new(EtcdAgents::start(http)));
+    let server = EtcdServer { http: Arc::clone(http), sessions, agents, apis: ByMachine::default() };
+    // Watchers that come from another agent need the deletions from before their first call.
+    server.api_for(http.usual_caller());
     Router::new()
         .route("/etcdserverpb.{*method}", post(call))
         .route("/v3lockpb.{*method}", post(call))
         .route("/v3electionpb.{*method}", post(call))
         .route("/health", get(health))
         .route("/version", get(version))
-        .with_state(Arc::new(EtcdApi { http: Arc::clone(http), keyspace, sessions, agents }))
+        .with_state(Arc::new(server))
 }
 
 /// What all calls share.
+struct EtcdServer {
+    http: Arc<HttpState>,
+    sessions: Arc<Sessions>,
+    agents: Arc<EtcdAgents>,
+    apis: ByMachine<Arc<EtcdApi>>,
+}
+
+impl EtcdServer {
+    fn api_for(&self, caller: CallerMachine) -> &Arc<EtcdApi> {
+        self.apis.of(caller, |machine| {
+            Arc::new(EtcdApi {
+                http: Arc::clone(&self.http),
+                keyspace: SharedKeyspace::start(&self.http, machine),
+                sessions: Arc::clone(&self.sessions),
+                agents: Arc::clone(&self.agents),
+            })
+        })
+    }
+}
+
+/// What the calls share that read one keyspace.
 struct EtcdApi {
     http: Arc<HttpState>,
     keyspace: Arc<SharedKeyspace>,
     sessions: Arc<Sessions>,
-    agents: EtcdAgents,
+    agents: Arc<EtcdAgents>,
 }
 
-async fn call(State(api): State<Arc<EtcdApi>>, call: Request) -> Response {
-    dispatch(api, call).await.unwrap_or_else(Status::into_http)
+async fn call(State(server): State<Arc<EtcdServer>>, call: Request) -> Response {
+    dispatch(Arc::clone(server.api_for(caller())), call).await.unwrap_or_else(Status::into_http)
 }
 
 async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> {
@@ -187,8 +211,8 @@ impl EtcdApi {
     }
 }
 
-async fn health(State(api): State<Arc<EtcdApi>>) -> Response {
-    let why = api.http.why_outdated();
+async fn health(State(server): State<Arc<EtcdServer>>) -> Response {
+    let why = server.http.why_outdated();
     let status = if why.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     json(status, &json!({ "health": why.is_none().to_string(), "reason": why.unwrap_or_default() }))
 }

@@ -8,6 +8,7 @@ use tokio::time::Instant;
 
 use super::registration::{DETAILS, EurekaDetails};
 use super::shape::status_word;
+use tidings_agent_base::catalog::caller::CallerMachine;
 use tidings_agent_base::catalog::changes::{ChangeCursor, Changes};
 use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease};
 use tidings_agent_base::catalog::packed::{UnpackedCopy, unpack};
@@ -128,8 +129,9 @@ struct ListingChange {
 
 impl EurekaListing {
     /// Takes over what has changed in the view since the last request.
-    pub(super) fn follow(&mut self, changes: &Changes, reader: &ViewReader) {
+    pub(super) fn follow(&mut self, changes: &Changes, reader: &ViewReader, caller: CallerMachine) {
         let services = changes.since(&mut self.cursor).snapshots(reader, self.by_service.keys());
+        let services: Vec<_> = services.iter().map(|service| service.seen_from(caller)).collect();
         self.update(&services, Instant::now());
     }
 

@@ -24,6 +24,8 @@ pub use self::registration::parse_registration;
 use self::shape::{EurekaApplications, EurekaInstance};
 use super::state::HttpState;
 use super::warning_log::{WarningLog, shortened};
+use crate::by_machine::ByMachine;
+use tidings_agent_base::catalog::caller::{CallerMachine, all_for_caller, caller};
 use tidings_agent_base::catalog::index::WatchedSubject;
 use tidings_agent_base::catalog::listing::services_with;
 use tidings_agent_base::catalog::regions::region_named;
@@ -56,16 +58,18 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         all.into_iter().fold(Router::new(), add)
     };
     let api =
-        Arc::new(EurekaApi { http: Arc::clone(http), listings: Mutex::default(), warnings: WarningLog::default() });
+        Arc::new(EurekaApi { http: Arc::clone(http), listings: ByMachine::default(), warnings: WarningLog::default() });
     // Clients append paths to their configured address, so that address cannot end with a query string. Instead, the
     // parameters can be a part of its path.
     Router::new().nest("/eureka", routes()).nest("/eureka/{parameters}", routes()).with_state(api)
 }
 
+type MachineListings = (CallerMachine, Mutex<BTreeMap<LookupRegion, EurekaListing>>);
+
 /// What all requests share.
 struct EurekaApi {
     http: Arc<HttpState>,
-    listings: Mutex<BTreeMap<LookupRegion, EurekaListing>>,
+    listings: ByMachine<MachineListings>,
     warnings: WarningLog,
 }
 
@@ -82,6 +86,16 @@ impl EurekaApi {
         Ok(listed(&services).collect())
     }
 
+    /// The listings for this task's client, and the machine that they are made for.
+    fn listings(&self) -> &MachineListings {
+        self.listings.of(caller(), |machine| (machine, Mutex::default()))
+    }
+
+    /// The services as the listings of this task's client have them.
+    fn for_client(&self, services: &[Arc<Service>]) -> Vec<Arc<Service>> {
+        services.iter().map(|service| service.seen_from(self.listings().0)).collect()
+    }
+
     /// Calls `read` with the current listing of each region that a request asks for, and with the request's scope.
     fn read_listings(
         &self,
@@ -90,12 +104,13 @@ impl EurekaApi {
         mut read: impl FnMut(&EurekaListing, &LookupScope),
     ) -> Result<(), ErrorResponse> {
         let (scope, regions) = (named.scope(&self.http, query)?, self.regions(&named.parameters(query)?));
-        let mut listings = self.listings.lock().unwrap_or_else(PoisonError::into_inner);
+        let (machine, listings) = self.listings();
+        let mut listings = listings.lock().unwrap_or_else(PoisonError::into_inner);
         listings
             .retain(|region, _| !matches!(region, LookupRegion::Named(name) if !self.http.reader.knows_region(name)));
         for region in regions {
             let listing = listings.entry(region.clone()).or_default();
-            listing.follow(&self.http.changes, &self.http.within(&LookupScope::all().in_region(region)));
+            listing.follow(&self.http.changes, &self.http.within(&LookupScope::all().in_region(region)), *machine);
             read(listing, &scope);
         }
         Ok(())
@@ -239,7 +254,7 @@ async fn app(
 ) -> Result<Response, ErrorResponse> {
     let http = &api.http;
     let services = named.of_app(http, http.within(&named.scope(http, query.as_deref())?).services());
-    let all: Vec<_> = listed(&services).collect();
+    let all: Vec<_> = listed(&api.for_client(&services)).collect();
     let instances = shape::instances(http, &all);
     if instances.is_empty() {
         return Err(ErrorResponse::not_found(format!("no application {:?} is known", named.app)));
@@ -253,7 +268,8 @@ async fn instance(
     Path(named): Path<EurekaPath>,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    instance_response(&api.http, &named.of_app(&api.http, api.http.reader.services()), &named.id, &headers)
+    let services = all_for_caller(named.of_app(&api.http, api.http.reader.services()));
+    instance_response(&api.http, &services, &named.id, &headers)
 }
 
 async fn instance_alone(
@@ -264,7 +280,7 @@ async fn instance_alone(
     // Unless a client of Eureka has chosen the id, it ends in the id that the instance has here.
     let may_have_id =
         |one: &PackedEntry| named.id.ends_with(one.instance.id().as_str()) || one.instance.has_meta(DETAILS);
-    instance_response(&api.http, &services_with(&api.http.reader, may_have_id), &named.id, &headers)
+    instance_response(&api.http, &all_for_caller(services_with(&api.http.reader, may_have_id)), &named.id, &headers)
 }
 
 /// Returns the instance with this id, if it belongs to one of the services.

@@ -11,6 +11,7 @@ use super::instance::{DEFAULT_CLUSTER, NacosDetails, exact_weight};
 use super::name::{NacosName, parse_group, parse_namespace};
 use super::ref_time::{RefClock, RefTime};
 use crate::state::HttpState;
+use tidings_agent_base::catalog::caller::for_caller;
 use tidings_agent_base::catalog::index::WatchedSubject;
 use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
 use tidings_agent_base::catalog::memo::{InstanceMemo, MemoValue, json_text};
@@ -179,7 +180,9 @@ impl NacosListing {
         if self.http.knows_nothing() {
             return Err(self.http.cannot_tell());
         }
-        let Some(service) = self.http.reader.service(&query.name.service) else { return Ok(Vec::new()) };
+        let Some(service) = self.http.reader.service(&query.name.service).map(for_caller) else {
+            return Ok(Vec::new());
+        };
         let instances: Vec<_> = listed(&service).filter(|one| query.name.takes(&one.instance)).collect();
         let (name, make) = (xxh3_64(query.name.with_group().as_bytes()), |one| NacosHost::of(one, &query.name).into());
         let hosts = self.kept_hosts.values(&service, instances.iter().copied(), |_| name, make);

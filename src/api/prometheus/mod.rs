@@ -15,6 +15,7 @@ use serde::ser::{SerializeSeq as _, Serializer as _};
 
 use super::state::HttpState;
 use tidings::select::Filter;
+use tidings_agent_base::catalog::caller::all_for_caller;
 use tidings_agent_base::catalog::index::WatchedSubject;
 use tidings_agent_base::catalog::listing::{ListedInstance, listed};
 use tidings_agent_base::catalog::metadata::public_meta;
@@ -93,7 +94,7 @@ async fn targets(State(http): State<Arc<HttpState>>, query: QueryString) -> Resu
     let wish = TargetFilter::of(query)?;
     http.require_current()?;
     wish.query.values("service").for_each(|name| http.note_discovery(WatchedSubject::Service(name)));
-    let services = http.within(&wish.query.scope("namespace")).services();
+    let services = all_for_caller(http.within(&wish.query.scope("namespace")).services());
     let body = to_json(services, &wish).expect("labels are text, and writing to memory cannot fail");
     let mut response = with_type(StatusCode::OK, "application/json", body);
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
@@ -105,7 +106,7 @@ fn to_json(services: Vec<Arc<Service>>, wish: &TargetFilter) -> serde_json::Resu
     let mut serializer = serde_json::Serializer::new(Vec::new());
     let mut groups = serializer.serialize_seq(None)?;
     for service in services.into_iter().filter(|service| wish.matches_service(service.name())) {
-        let wanted = listed(&service).filter(|offered| wish.matches(offered));
+        let wanted = listed(&service).filter(|offered| !offered.is_out_of_reach() && wish.matches(offered));
         let mut targets = wanted.filter_map(|offered| Some(group(offered, &wish.address(&offered)?)));
         targets.try_for_each(|target| groups.serialize_element(&target))?;
     }

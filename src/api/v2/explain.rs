@@ -9,10 +9,13 @@ use super::json::{instance_json, member_with_troubles, ok};
 use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, MemberJson, millis};
 use crate::state::HttpState;
 use tidings::registry::Explanation;
+use tidings_agent_base::catalog::caller::all_for_caller;
 use tidings_agent_base::catalog::listing::{listed, services_with};
 use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_client::output::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::view::ServiceInstance;
 
 pub(super) async fn member(
     State(http): State<Arc<HttpState>>,
@@ -52,6 +55,7 @@ pub(super) async fn instance(
     };
     let services =
         services_with(&http.reader, |one| one.member.peer.id == member.peer.id && one.instance.id().as_str() == id);
+    let services = all_for_caller(services);
     let all = services.iter().flat_map(listed);
     let found = all.filter(|one| one.member.peer.id == member.peer.id).find(|one| one.instance.id.as_str() == id);
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("{} has no instance {id:?}", member.name)))?;
@@ -63,7 +67,7 @@ pub(super) async fn instance(
     }
     let reason = reason.map(|reason| format!("its member {} is {}: {reason}", member.name, member.state.as_str()));
     let cause = CauseJson {
-        reason: reason.or_else(|| why_not_serving(&found.instance)),
+        reason: reason.or_else(|| why_no_calls(&found)),
         told_by,
         missing: missing.map(|missing| missing.to_string()),
         history: story.steps,
@@ -74,18 +78,24 @@ pub(super) async fn instance(
 /// The explanation of an import, if `stand_in` is the id of the member that it is shown with.
 fn explain_import(http: &HttpState, stand_in: &str, id: &str) -> Option<Response> {
     let is_it = |member: &Member, key: &Key| key.as_str() == id && member.peer.id.to_string() == stand_in;
-    let services = services_with(&http.reader, |one| is_it(&one.member, one.instance.id()));
+    let services = all_for_caller(services_with(&http.reader, |one| is_it(&one.member, one.instance.id())));
     let found = services.iter().flat_map(listed).find(|one| is_it(&one.member, &one.instance.id))?;
     let origin = found.instance.origin.as_ref()?;
     let source = &origin.source;
     let stale = origin.stale_since.map_or("", |_| "; no importer reaches that source, so this is the last known state");
     let cause = CauseJson {
-        reason: why_not_serving(&found.instance),
+        reason: why_no_calls(&found),
         told_by: source.to_string(),
         missing: Some(format!("it is imported from {source}, which alone knows its checks{stale}")),
         history: Vec::new(),
     };
     Some(ok(&InstanceExplanationJson { instance: instance_json(http, found), cause }))
+}
+
+/// Why an instance of a reachable member gets no calls; `None` if it does.
+fn why_no_calls(one: &ServiceInstance) -> Option<String> {
+    let why = || format!("it is {ON_REMOTE_LOOPBACK}; {LEAVE_LOOPBACK}");
+    why_not_serving(&one.instance).or_else(|| one.is_out_of_reach().then(why))
 }
 
 /// Why the status of an instance is not healthy; `None` if it is.

@@ -10,6 +10,7 @@ use super::json::{self, ok};
 use super::query::V2Query;
 use super::types::KeyOwnerJson;
 use tidings::select::shard::owner_of;
+use tidings_agent_base::catalog::caller::for_caller;
 use tidings_agent_base::catalog::listing::listed;
 use tidings_agent_base::http::error_response::{ErrorResponse, check_service};
 
@@ -25,7 +26,7 @@ pub(super) async fn owner(
         true => api.http.cannot_tell(),
         false => ErrorResponse::not_found(format!("{name:?} has no healthy instance, so no key has an owner")),
     };
-    let service = api.http.within(&query.scope).service(&name).ok_or_else(nobody)?;
+    let service = api.http.within(&query.scope).service(&name).map(for_caller).ok_or_else(nobody)?;
     let owner = owner_of(&service, key.as_bytes()).ok_or_else(nobody)?;
     let owner =
         listed(&service).find(|one| one.member.peer.id == owner.member.peer.id && one.instance.id == owner.instance.id);

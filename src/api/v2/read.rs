@@ -26,6 +26,7 @@ use super::types::{
 };
 use super::{V2Api, member as find};
 use crate::state::HttpState;
+use tidings_agent_base::catalog::caller::{CallerMachine, all_for_caller, caller, for_caller};
 use tidings_agent_base::catalog::index::WatchedSubject;
 use tidings_agent_base::catalog::listing::{ListedInstance, listed};
 use tidings_agent_base::catalog::memo::json_text;
@@ -207,7 +208,8 @@ pub(super) async fn service(
         listed(service).any(|one| one.gets_calls && one.instance.weight > 0 && is_wanted(&one))
     };
     let regions = api.http.within(&query.scope).failover_regions();
-    let elsewhere = regions.iter().filter_map(|region| region.service(&name));
+    let elsewhere = regions.iter().filter_map(|region| region.service(&name)).map(for_caller);
+    let service = for_caller(service);
     let service = [Arc::clone(&service)].into_iter().chain(elsewhere).find(has_instance).unwrap_or(service);
     let instances: Vec<_> = listed(&service).filter(is_wanted).collect();
     let is_of_home = *query.scope.lookup_region() == LookupRegion::Home;
@@ -256,7 +258,7 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
         return Err(ErrorResponse::bad_request(format!("member must have at most {NAME_BYTES_MAX} characters")));
     }
     let index = api.wait_for_change(WatchedSubject::All, &query).await;
-    let services = api.http.fallback.services(&api.http.within(&query.scope));
+    let services = all_for_caller(api.http.fallback.services(&api.http.within(&query.scope)));
     let is_wanted = |offered: &ListedInstance<'_>| {
         (!query.is_healthy || offered.gets_calls)
             && member.is_none_or(|asked| *offered.member.name == *asked || offered.member.peer.id.to_string() == asked)
@@ -283,13 +285,13 @@ fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(In
     for member in members {
         hash_without(&mut hasher, member, UNHASHED_MEMBER_KEYS);
     }
-    for service in http.reader.services() {
+    for service in all_for_caller(http.reader.services()) {
         for copy in unpack_by_member(&service) {
             let listed = copy.listed();
             let shown = json::instance_json(http, listed);
             // Private metadata counts too.
             let record = Arc::clone(&listed.instance);
-            let whole = InstanceJson { record, ..shown.clone() };
+            let whole = InstanceJson { record, ..shown.clone() }.as_on_its_machine();
             hash_without(&mut hasher, &whole, UNHASHED_INSTANCE_KEYS);
             show(shown);
         }
@@ -322,6 +324,8 @@ pub(super) struct SharedView {
     published: u64,
     decisions: u64,
     stale: bool,
+    /// The machine for which it was made; `None` if no instance is on loopback, so that it serves all.
+    caller: Option<CallerMachine>,
     body: Bytes,
 }
 
@@ -329,12 +333,21 @@ impl SharedView {
     fn of(http: &HttpState) -> Self {
         let (published, decisions) = (http.reader.published(), http.services.decisions());
         let stale = http.why_outdated().is_some();
-        Self { made_at: Instant::now(), published, decisions, stale, body: view_text(http, stale, decisions).into() }
+        let caller = http.reader.services().iter().any(|service| service.has_loopback()).then(caller);
+        Self {
+            made_at: Instant::now(),
+            published,
+            decisions,
+            stale,
+            caller,
+            body: view_text(http, stale, decisions).into(),
+        }
     }
 
     fn is_current(&self, http: &HttpState) -> bool {
         self.made_at.elapsed() < VIEW_SHARED_FOR
             && self.stale == http.why_outdated().is_some()
+            && self.caller.is_none_or(|made_for| made_for == caller())
             && self.published == http.reader.published()
             && self.decisions == http.services.decisions()
     }

@@ -262,7 +262,7 @@ fn localities(
     balancer: XdsBalancer,
     taken: &mut BTreeSet<SocketAddr>,
 ) -> Vec<LocalityLbEndpoints> {
-    let mut instances: Vec<_> = listed(service).collect();
+    let mut instances: Vec<_> = listed(service).filter(|one| !one.is_out_of_reach()).collect();
     instances.sort_by_key(|one| !one.gets_calls);
     let mut zones = BTreeMap::<_, LocalityLbEndpoints>::new();
     for one in &instances {

@@ -11,6 +11,7 @@ use super::frames::{FRAME_BYTES_MAX, FrameError, FrameStream};
 use super::handshake::{ConnectedSession, connect};
 use super::reads::TreeRead;
 use super::replies::{ErrorCode, ZooKeeperReply, write_reply};
+use super::tree::SharedTree;
 use super::watches::{UNSENT_EVENT_BYTES_MAX, WatcherId};
 use super::wire::{MalformedFrame, ZooKeeperRequest};
 use super::writes::TreeWrite;
@@ -50,9 +51,18 @@ pub(super) async fn serve(api: Arc<ZooKeeperApi>, accepted: AcceptedStream) {
         Ok(session) => session,
         Err(end) => return report(&api, &end),
     };
-    let wake = api.tree.as_it_is().watches.connect(origin.connection, session.terms.id);
-    let mut client =
-        ZooKeeperClient { api, frames, connection, watcher: origin.connection, session, token: None, is_in_use: false };
+    let tree = Arc::clone(api.tree_for(origin.machine));
+    let wake = tree.as_it_is().watches.connect(origin.connection, session.terms.id);
+    let mut client = ZooKeeperClient {
+        api,
+        tree,
+        frames,
+        connection,
+        watcher: origin.connection,
+        session,
+        token: None,
+        is_in_use: false,
+    };
     let end = client.run(&wake).await;
     report(&client.api, &end);
     // On loopback, a connection breaks only with its process, or because the client has left this agent.
@@ -79,6 +89,7 @@ fn report(api: &ZooKeeperApi, end: &ConnectionEnd) {
 
 struct ZooKeeperClient {
     api: Arc<ZooKeeperApi>,
+    tree: Arc<SharedTree>,
     frames: FrameStream,
     connection: Arc<ClientConnection>,
     watcher: WatcherId,
@@ -108,7 +119,7 @@ impl ZooKeeperClient {
     }
 
     async fn send_events(&mut self) -> Result<(), ConnectionEnd> {
-        let events = self.api.tree.as_it_is().watches.take_events(self.watcher).ok_or(ConnectionEnd::UnreadEvents)?;
+        let events = self.tree.as_it_is().watches.take_events(self.watcher).ok_or(ConnectionEnd::UnreadEvents)?;
         Ok(self.frames.send(&events).await?)
     }
 
@@ -143,14 +154,14 @@ impl ZooKeeperClient {
                 reply = Err(self.forbid(TokenScope::Write));
             }
             ZooKeeperRequest::Write(request) => {
-                let write = TreeWrite { api: &self.api, session: self.session.terms };
+                let write = TreeWrite { api: &self.api, tree: &self.tree, session: self.session.terms };
                 reply = access.requester.run(write.run(request)).await;
                 self.note_write().await?;
             }
             ZooKeeperRequest::Unsupported(call) => reply = Err(self.api.refuse("", &why_unsupported(call))),
         }
         let frames = {
-            let mut tree = self.api.tree.current();
+            let mut tree = self.tree.current();
             if let Some(request) = read {
                 let session = self.session.terms.id;
                 reply = TreeRead { api: &self.api, tree: &mut tree, watcher: self.watcher, session }.run(request);
@@ -228,7 +239,7 @@ impl ZooKeeperClient {
 
 impl Drop for ZooKeeperClient {
     fn drop(&mut self) {
-        self.api.tree.as_it_is().watches.disconnect(self.watcher);
+        self.tree.as_it_is().watches.disconnect(self.watcher);
     }
 }
 

@@ -30,6 +30,8 @@ use self::replies::ErrorCode;
 use self::tree::SharedTree;
 use super::state::HttpState;
 use super::warning_log::{WarningLog, shortened};
+use crate::by_machine::ByMachine;
+use tidings_agent_base::catalog::caller::CallerMachine;
 use tidings_agent_base::http::listener::PortProtocol;
 use tidings_agent_base::services::dubbo_mapping::DubboMapping;
 use tidings_agent_base::services::session::Sessions;
@@ -41,7 +43,7 @@ pub(super) fn protocol(http: &Arc<HttpState>) -> PortProtocol {
     let (services, deregister_after) = (http.services.clone(), http.apis.deregister_after);
     let api = Arc::new(ZooKeeperApi {
         http: Arc::clone(http),
-        tree: SharedTree::start(http, Arc::clone(&layout)),
+        trees: ByMachine::default(),
         layout,
         sessions: Sessions::start(services, IdSpace::ZooKeeper, node::stated_status, deregister_after),
         deletions: NodeDeletions::new(http),
@@ -49,6 +51,7 @@ pub(super) fn protocol(http: &Arc<HttpState>) -> PortProtocol {
         warnings: WarningLog::default(),
         path_locks: Default::default(),
     });
+    api.tree_for(http.usual_caller());
     PortProtocol::Stream(Arc::new(move |accepted| Box::pin(connection::serve(Arc::clone(&api), accepted))))
 }
 
@@ -56,7 +59,7 @@ pub(super) fn protocol(http: &Arc<HttpState>) -> PortProtocol {
 struct ZooKeeperApi {
     http: Arc<HttpState>,
     layout: Arc<TreeLayout>,
-    tree: Arc<SharedTree>,
+    trees: ByMachine<Arc<SharedTree>>,
     sessions: Arc<Sessions>,
     deletions: Arc<NodeDeletions>,
     mapping: Arc<DubboMapping>,
@@ -66,6 +69,10 @@ struct ZooKeeperApi {
 }
 
 impl ZooKeeperApi {
+    fn tree_for(&self, caller: CallerMachine) -> &Arc<SharedTree> {
+        self.trees.of(caller, |machine| SharedTree::start(&self.http, Arc::clone(&self.layout), machine))
+    }
+
     /// The error for what tidings does not do.
     fn refuse(&self, path: &str, why: &str) -> ErrorCode {
         self.http.counters.zookeeper_refused.fetch_add(1, Ordering::Relaxed);

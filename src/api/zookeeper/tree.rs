@@ -14,6 +14,7 @@ use super::weighted::{shows_weight, weighted_path};
 use crate::lazy_store::{DerivedEntry, EntryStore, LazyStore};
 use crate::state::HttpState;
 use tidings::driver::unix_ms;
+use tidings_agent_base::catalog::caller::CallerMachine;
 use tidings_agent_base::catalog::changes::{Changes, Topic};
 use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease};
 use tidings_agent_base::catalog::packed::UnpackedCopy;
@@ -33,12 +34,13 @@ pub(super) struct SharedTree {
 }
 
 impl SharedTree {
-    pub(super) fn start(http: &HttpState, layout: Arc<TreeLayout>) -> Arc<Self> {
+    pub(super) fn start(http: &HttpState, layout: Arc<TreeLayout>, caller: CallerMachine) -> Arc<Self> {
+        let tree = NodeTree::new(layout, WatchTable::new(Arc::clone(&http.counters)));
         let shared = Arc::new(Self {
             reader: http.reader.clone(),
             changes: Arc::clone(&http.changes),
             mapping: http.dubbo_mapping(),
-            tree: Mutex::new(LazyStore::new(NodeTree::new(layout, WatchTable::new(Arc::clone(&http.counters))))),
+            tree: Mutex::new(LazyStore::new(tree).for_clients_on(caller)),
         });
         let following = Arc::clone(&shared);
         let wakes = http.changes.subscribe([Topic::Any].into());
@@ -260,7 +262,7 @@ impl EntryStore for NodeTree {
         let mut entries = self.listed_entries(copy);
         let listed = copy.listed();
         let Some(path) = path_of(&listed.instance) else { return entries };
-        let has_its_client = listed.is_accounted_for() && !has_lost_its_lease(&listed.instance);
+        let has_its_client = listed.is_confirmed() && !has_lost_its_lease(&listed.instance);
         let is_listed = entries.iter().any(|entry| entry.name == path);
         if has_its_client && !is_listed && self.layout.is_path_of(path, &listed.instance.service) {
             let content = NodeContent::Ephemeral(copy.packed.instance.clone());

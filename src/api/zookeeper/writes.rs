@@ -11,6 +11,7 @@ use super::layout::{InstancePlace, PATH_BYTES_MAX, PathPlace, split_path};
 use super::node::{EphemeralNode, NodeHead, path_of};
 use super::reads::valid;
 use super::replies::{ErrorCode, NodeStat, ReplyBody, ZooKeeperReply};
+use super::tree::SharedTree;
 use super::tree_node::{TreeNode, stat_of};
 use super::weighted::shown_version;
 use super::wire::{CreateMode, CreateRequest, WriteRequest};
@@ -40,6 +41,7 @@ const NOT_SERVED: &str = "only nodes such as /services/SERVICE/NAME and /dubbo/I
 /// One write of one session.
 pub(super) struct TreeWrite<'a> {
     pub(super) api: &'a ZooKeeperApi,
+    pub(super) tree: &'a SharedTree,
     pub(super) session: SessionTerms,
 }
 
@@ -105,11 +107,11 @@ impl TreeWrite<'_> {
 
     fn has_ephemeral_parent(&self, path: &str) -> bool {
         let is_ephemeral = |node: &TreeNode| node.stat().ephemeral_owner != 0;
-        split_path(path).is_some_and(|(parent, _)| self.api.tree.current().node(parent).is_some_and(is_ephemeral))
+        split_path(path).is_some_and(|(parent, _)| self.tree.current().node(parent).is_some_and(is_ephemeral))
     }
 
     fn create_folder(&self, path: &str, data: Option<&[u8]>) -> Result<NodeStat, ErrorCode> {
-        let mut tree = self.api.tree.current();
+        let mut tree = self.tree.current();
         if tree.is_listed(path) {
             return Err(ErrorCode::NodeExists);
         }
@@ -128,7 +130,7 @@ impl TreeWrite<'_> {
         data: Option<&[u8]>,
     ) -> Result<NodeStat, ErrorCode> {
         // A node whose client is silent may be listed as a last resort. It must not keep a new process out.
-        if self.registered(path).is_some_and(|copy| copy.is_served()) && self.api.tree.current().is_listed(path) {
+        if self.registered(path).is_some_and(|copy| copy.is_served()) && self.tree.current().is_listed(path) {
             return Err(ErrorCode::NodeExists);
         }
         self.api.deletions.before_creation(shared_id(path, place), self.session.id).await;
@@ -179,7 +181,7 @@ impl TreeWrite<'_> {
     }
 
     fn delete_folder(&self, path: &str, version: i32) -> Result<(), ErrorCode> {
-        let mut tree = self.api.tree.current();
+        let mut tree = self.tree.current();
         let is_listed = tree.is_listed(path);
         let folder = tree.node(path).filter(|_| is_listed).ok_or(ErrorCode::NoNode)?;
         check_version(version, 0)?;
@@ -213,7 +215,7 @@ impl TreeWrite<'_> {
             MappingError::Full => self.api.limited(path, &error.to_string()),
             MappingError::Record(error) => self.api.failed(path, error.into()),
         })?;
-        Ok(self.api.tree.current().node(path).map(TreeNode::stat).unwrap_or_default())
+        Ok(self.tree.current().node(path).map(TreeNode::stat).unwrap_or_default())
     }
 
     async fn register(&self, node: EphemeralNode<'_>, place: &InstancePlace<'_>) -> Result<NodeStat, ErrorCode> {
@@ -228,7 +230,7 @@ impl TreeWrite<'_> {
     /// The node that a client wants to change or delete.
     fn existing(&self, path: &str, version: i32) -> Result<(Arc<Instance>, NodeHead), ErrorCode> {
         let Some(copy) = self.registered(path) else {
-            if self.api.tree.current().node(path).is_some_and(TreeNode::is_generated) {
+            if self.tree.current().node(path).is_some_and(TreeNode::is_generated) {
                 let why =
                     "the node shows an instance that no client of ZooKeeper has registered; use tidings deregister";
                 return Err(self.api.refuse(path, why));

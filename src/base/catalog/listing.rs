@@ -21,8 +21,13 @@ impl ListedInstance<'_> {
         self.gets_calls && !self.one.is_healthy()
     }
 
-    /// Whether the instance gets calls, or its owner can still say why it gets none.
+    /// Whether the instance gets calls, or its status says why it gets none.
     pub fn is_accounted_for(&self) -> bool {
+        self.is_confirmed() && !self.one.is_out_of_reach()
+    }
+
+    /// Whether the instance gets calls, or its owner answers.
+    pub fn is_confirmed(&self) -> bool {
         self.gets_calls || owner_answers(self.one)
     }
 }

@@ -24,7 +24,7 @@ pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 pub const WEIGHT: &str = "weight";
 
 /// The keys of private metadata.
-const PRIVATE_KEYS: [&str; 16] = [
+const PRIVATE_KEYS: [&str; 17] = [
     "tidings-etcd-value",
     ETCD_LEASE,
     EUREKA,
@@ -41,6 +41,7 @@ const PRIVATE_KEYS: [&str; 16] = [
     NACOS_WEIGHT,
     IMPORTED_ETCD_VALUE,
     WEIGHT_SET,
+    Instance::MACHINE,
 ];
 
 /// The metadata that clients see.

@@ -1,6 +1,7 @@
 //! The agent's one reading of the view, which all its interfaces share. It knows no protocol.
 //!
 //! - [`listing`] decides which instances are listed, and which of them get calls.
+//! - [`caller`] knows the machine of the client, on which that depends for instances on loopback.
 //! - [`metadata`] keeps the private metadata of one interface from the clients of the others.
 //! - [`outages`] says which services have no healthy instance, including those that are no longer listed.
 //! - [`regions`] says which region a question is about.
@@ -12,6 +13,7 @@
 //!   reports on to the readers of single services.
 //! - [`index`] has the numbers of blocking queries, and [`index_updater`] keeps them current.
 
+pub mod caller;
 pub mod changes;
 pub mod index;
 pub mod index_updater;

@@ -73,9 +73,10 @@ impl<'a> EntryInPart<'a> {
     }
 
     /// The record, and all else that decides how it is listed.
-    fn facts(&self) -> (usize, MemberState, bool, bool, bool) {
+    fn facts(&self) -> (usize, MemberState, [bool; 4]) {
         let is_last_resort = self.verdict == CallVerdict::LastResort;
-        (self.one.instance.identity(), self.one.member.state, self.one.is_present, is_last_resort, self.is_outweighed)
+        let marks = [self.one.is_present, self.one.is_out_of_reach(), is_last_resort, self.is_outweighed];
+        (self.one.instance.identity(), self.one.member.state, marks)
     }
 }
 

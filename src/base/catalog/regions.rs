@@ -54,7 +54,7 @@ pub fn by_priority(reader: &ViewReader, scope: &LookupScope, name: &str) -> Vec<
     {
         let region = |service: &Service| service.all().first().and_then(region_of).cloned();
         if services.iter().all(|earlier| region(earlier) != region(&service)) {
-            services.push(service);
+            services.push(super::caller::for_caller(service));
         }
     }
     services

@@ -125,9 +125,9 @@ impl DnsHandler {
             figures.isolated.increment();
         }
         let room = if from.is_tcp { u16::MAX } else { question.udp_response_max(payload) };
-        let mut reply = self.reply(&question, from.now, room);
+        let mut reply = self.reply(&question, from, room);
         let mut look_up = |query: &Query| {
-            let (reply, can_exist) = self.look_up(&question.with_query(query.clone()), from.now, room);
+            let (reply, can_exist) = self.look_up(&question.with_query(query.clone()), from, room);
             can_exist.then_some(reply)
         };
         aliases::add_host_addresses(&mut reply, records_for(room), &mut look_up);
@@ -145,18 +145,18 @@ impl DnsHandler {
         QueryOutcome::Answered
     }
 
-    fn reply(&mut self, question: &DnsQuery, now: u64, room: u16) -> DnsResponse {
+    fn reply(&mut self, question: &DnsQuery, from: QuerySource, room: u16) -> DnsResponse {
         if question.edns.is_some_and(|edns| edns.version != 0) {
             return DnsResponse::new(ResponseCode::BADVERS);
         }
         if !question.is_internet() || matches!(question.kind(), RecordType::AXFR | RecordType::IXFR) {
             return DnsResponse::new(ResponseCode::Refused);
         }
-        self.look_up(question, now, room).0
+        self.look_up(question, from, room).0
     }
 
     /// The response for one name, and whether this server can have a host of that name.
-    fn look_up(&mut self, question: &DnsQuery, now: u64, room: u16) -> (DnsResponse, bool) {
+    fn look_up(&mut self, question: &DnsQuery, from: QuerySource, room: u16) -> (DnsResponse, bool) {
         let mut text = std::mem::take(&mut self.text);
         let is_text = write_lower_case(question.name(), &mut text);
         let zone = Arc::clone(&self.zone);
@@ -167,8 +167,15 @@ impl DnsHandler {
             LookupRegion::Home if matches!(asked, QueriedName::Failover(_)) => LookupRegion::Failover,
             region => region,
         };
-        let answer =
-            QueryContext { zone: &zone, domain: &zone.domains[at], region, question, now, most: records_for(room) };
+        let answer = QueryContext {
+            zone: &zone,
+            domain: &zone.domains[at],
+            region,
+            question,
+            client: from.ip,
+            now: from.now,
+            most: records_for(room),
+        };
         let found = match asked {
             QueriedName::OtherDomain => LookupResult::OtherDomain,
             _ if zone.reader.is_stopped() || !is_known => LookupResult::Undetermined,

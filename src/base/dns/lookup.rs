@@ -62,6 +62,7 @@ pub(super) struct QueryContext<'a> {
     pub(super) domain: &'a DnsDomain,
     pub(super) region: LookupRegion,
     pub(super) question: &'a DnsQuery,
+    pub(super) client: IpAddr,
     /// The current time in nanoseconds, counted from any fixed moment.
     pub(super) now: u64,
     /// Maximum number of records to prepare. More would not fit into the response.

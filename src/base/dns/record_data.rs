@@ -34,8 +34,7 @@ pub(super) fn address_data(ip: IpAddr) -> RData {
 pub(super) fn member_text(member: &Member) -> RData {
     let zone = (!member.zone.is_empty()).then(|| format!("zone={}", member.zone));
     let said = [format!("id={}", member.peer.id), format!("version={}", member.software)];
-    // The id always fits, so the empty text is never used.
-    texts(said.into_iter().chain(zone)).unwrap_or_else(|| RData::TXT(TXT::new(vec![String::new()])))
+    texts(said.into_iter().chain(zone)).expect("the id always fits")
 }
 
 /// The data of a TXT record about an instance. `None` if every text about the instance is too long.
@@ -61,9 +60,9 @@ fn texts(pairs: impl IntoIterator<Item = String>) -> Option<RData> {
     for pair in pairs.into_iter().filter(|pair| pair.len() <= TEXT_PART_BYTES_MAX) {
         let Some(left) = room.checked_sub(pair.len() + 1) else { break };
         room = left;
-        parts.push(pair);
+        parts.push(pair.into_bytes());
     }
-    (!parts.is_empty()).then(|| RData::TXT(TXT::new(parts)))
+    (!parts.is_empty()).then(|| TXT::try_new(parts.into_iter()).ok()).flatten().map(RData::TXT)
 }
 
 #[cfg(test)]

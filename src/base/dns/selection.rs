@@ -29,6 +29,8 @@ const FOLLOWED_CHANGES_MAX: usize = 256;
 /// What a selection depends on.
 pub(super) struct SelectionRequest<'a> {
     pub(super) services: &'a [Arc<Service>],
+    /// Whether `services` are as another machine sees them, and differ from the view's.
+    pub(super) is_for_other_machine: bool,
     pub(super) region: &'a LookupRegion,
     pub(super) tag: Option<&'a str>,
     pub(super) namespace: Option<&'a str>,
@@ -127,6 +129,7 @@ impl InstanceSelection {
 /// Whether an instance is draining: it should get no new calls, but still finishes those in progress.
 fn is_draining(offered: &ServiceInstance) -> bool {
     offered.is_present
+        && !offered.is_out_of_reach()
         && offered.instance.status == InstanceStatus::Draining
         && offered.member.state == MemberState::Reachable
 }
@@ -142,8 +145,8 @@ struct CachedSelections {
     instances: usize,
 }
 
-/// The region, the service, the tag and the namespace.
-type SelectionName = (LookupRegion, Arc<str>, Option<Box<str>>, Option<Box<str>>);
+/// The region, the service, the tag, the namespace, and whether it is for other machines.
+type SelectionName = (LookupRegion, Arc<str>, Option<Box<str>>, Option<Box<str>>, bool);
 
 #[derive(Default)]
 struct CachedSelection {
@@ -176,7 +179,9 @@ fn differences<'s>(before: &'s [Arc<Service>], after: &'s [Arc<Service>]) -> Opt
     if before.len() != after.len() || before.iter().chain(after).any(has_kept) {
         return None;
     }
-    let identity = |one: &ServiceInstance| (Arc::as_ptr(&one.instance), Arc::as_ptr(&one.member), one.is_present);
+    let identity = |one: &ServiceInstance| {
+        (Arc::as_ptr(&one.instance), Arc::as_ptr(&one.member), one.is_present, one.is_out_of_reach())
+    };
     let [old, new] = [(before, after), (after, before)].map(|(own, other)| {
         let unshared = own.iter().zip(other).flat_map(|(own, other)| {
             own.healthy().unshared_with(other.healthy()).chain(own.unhealthy().unshared_with(other.unhealthy()))
@@ -216,6 +221,7 @@ impl SelectionCache {
             Arc::clone(request.services[0].name()),
             request.tag.map(Box::from),
             request.namespace.map(Box::from),
+            request.is_for_other_machine,
         );
         let cached = lock(&self.0).entry(name, instances);
         let mut cached = lock(&cached);
@@ -267,6 +273,7 @@ mod tests {
 
     fn request(services: &[Arc<Service>]) -> SelectionRequest<'_> {
         SelectionRequest {
+            is_for_other_machine: false,
             services,
             region: &LookupRegion::Home,
             tag: None,

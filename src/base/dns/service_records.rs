@@ -16,7 +16,7 @@ use super::selection::{InstanceSelection, SelectionRequest};
 use super::wire::AddressRecords;
 use super::zone::{MembersByName, is_plain_label, prepend_label};
 use tidings_core::view::scope::LookupRegion;
-use tidings_core::view::{Service, ServiceInstance};
+use tidings_core::view::{CallerMachine, Service, ServiceInstance};
 
 /// The priority of SRV records. If zones are ranked by distance, instances in the nearest zone have this priority, and
 /// those in farther zones have higher numbers.
@@ -41,8 +41,16 @@ impl<'a> AnswerInstances<'a> {
         namespace: Option<&str>,
     ) -> Self {
         let zone = query.zone;
+        let caller = match services.iter().any(|service| service.has_loopback()) && !query.client.is_loopback() {
+            true => CallerMachine::of(query.client, zone.own_ip()),
+            false => CallerMachine::Own,
+        };
+        let is_for_other_machine = caller != CallerMachine::Own;
+        let seen: Option<Vec<_>> =
+            is_for_other_machine.then(|| services.iter().map(|one| one.seen_from(caller)).collect());
         let request = SelectionRequest {
-            services,
+            services: seen.as_deref().unwrap_or(services),
+            is_for_other_machine,
             region,
             tag,
             namespace,

@@ -2,6 +2,7 @@
 //!
 //! tonic frames the responses as plain bytes, so that its generic code is compiled once and not for each method.
 
+use crate::catalog::caller::{caller, run_for_caller};
 use std::sync::atomic::Ordering;
 
 use axum::body::Body;
@@ -60,7 +61,7 @@ where
 {
     let (responses, receiver) = mpsc::channel(1);
     let requests = MessageReader::new(body, request_bytes_max, transport.counters.clone());
-    let serving = Box::pin(serve(GrpcStream { requests, responses: responses.clone() }));
+    let serving = Box::pin(run_for_caller(caller(), serve(GrpcStream { requests, responses: responses.clone() })));
     let panics = transport.panics.clone();
     tokio::spawn(panics.contained("serves a gRPC stream", async move {
         if let Err(status) = run_stream(&transport, serving).await {

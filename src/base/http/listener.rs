@@ -31,6 +31,7 @@ use super::counters::HttpCounters;
 use super::error_response::ErrorResponse;
 use super::slow_clients::MinimumSpeedStream;
 use super::unsent::UnsentResponses;
+use crate::catalog::caller::{CallerMachine, run_for_caller};
 use crate::connections::{CURRENT_CONNECTION, ClientConnection, ClientConnections, ClientOrigin};
 use tidings::host::panics::Panics;
 
@@ -140,7 +141,9 @@ impl ConnectionHandler {
         let _ = stream.set_nodelay(true);
         let (mut handler, open) = (self.clone(), Arc::clone(open));
         handler.origin.connection = number;
-        handler.origin.is_loopback = stream.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback());
+        let [client, server] = [stream.peer_addr(), stream.local_addr()].map(|addr| addr.ok().map(|addr| addr.ip()));
+        handler.origin.is_loopback = client.is_some_and(|client| client.to_canonical().is_loopback());
+        handler.origin.machine = client.map_or(CallerMachine::Other(None), |client| CallerMachine::of(client, server));
         tokio::spawn(async move {
             let panics = handler.transport.panics.clone();
             let stream =
@@ -174,11 +177,14 @@ impl ConnectionHandler {
     async fn serve(mut self, stream: Box<dyn ClientStream>, connection: Arc<ClientConnection>) {
         match self.protocol.clone() {
             PortProtocol::Http(router) => self.serve_http(router, stream, connection).await,
-            PortProtocol::Stream(serve) => tokio::select! {
-                biased;
-                () = until_closing(&mut self.transport.closing) => {}
-                () = serve(AcceptedStream { stream, connection, origin: self.origin }) => {}
-            },
+            PortProtocol::Stream(serve) => {
+                let serving = serve(AcceptedStream { stream, connection, origin: self.origin });
+                tokio::select! {
+                    biased;
+                    () = until_closing(&mut self.transport.closing) => {}
+                    () = run_for_caller(self.origin.machine, serving) => {}
+                }
+            }
         }
     }
 
@@ -194,7 +200,9 @@ impl ConnectionHandler {
             first_request.notify_one();
             request.extensions_mut().insert(origin);
             request.extensions_mut().insert(Arc::clone(&counters));
-            respond(router.clone(), request, Arc::clone(&connection), unsent.clone(), Arc::clone(&counters))
+            let answer =
+                respond(router.clone(), request, Arc::clone(&connection), unsent.clone(), Arc::clone(&counters));
+            run_for_caller(origin.machine, answer)
         });
         let mut serving = pin!(builder.serve_connection(TokioIo::new(stream), service));
         let ended = tokio::select! {

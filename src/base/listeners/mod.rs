@@ -1,5 +1,5 @@
 //! The sockets at which the programs of this machine wait for calls. Linux shows them in `/proc`; elsewhere there are
-//! none to see.
+//! none to see. The paths go through `self`, because systemd's `ProcSubset=pid` hides `/proc/net`.
 
 mod published;
 
@@ -10,7 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use tidings_core::collect::CollectTree as _;
 
-pub use self::published::{LocalAddress, in_words};
+pub use self::published::{LocalAddress, ONLY_ON_LOOPBACK, in_words};
 
 /// The state of a TCP socket that listens.
 const LISTENING: &str = "0A";
@@ -45,12 +45,12 @@ impl Listener {
 pub fn tcp() -> Vec<Listener> {
     // The listeners come first, so the machine's connections are not read.
     let listeners = |path| lines(path).map_while(|line| parse(&line, LISTENING));
-    ["/proc/net/tcp", "/proc/net/tcp6"].into_iter().flat_map(listeners).collect()
+    ["/proc/self/net/tcp", "/proc/self/net/tcp6"].into_iter().flat_map(listeners).collect()
 }
 
 /// All UDP sockets without a peer.
 pub fn udp() -> Vec<Listener> {
-    ["/proc/net/udp", "/proc/net/udp6"]
+    ["/proc/self/net/udp", "/proc/self/net/udp6"]
         .into_iter()
         .flat_map(lines)
         .filter_map(|line| parse(&line, UNCONNECTED))
@@ -63,7 +63,7 @@ pub fn unix() -> BTreeSet<u64> {
         [_, _, _, ACCEPTING, _, _, inode, ..] => inode.parse().ok(),
         _ => None,
     };
-    lines("/proc/net/unix").filter_map(listener).collect_tree()
+    lines("/proc/self/net/unix").filter_map(listener).collect_tree()
 }
 
 /// The numbers of all processes; `None` if there is no `/proc`, or it shows those of another PID namespace.

@@ -17,6 +17,9 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 /// The most addresses that a message names.
 const NAMED_MAX: usize = 3;
 
+/// The beginning of the reason why a server on loopback gets no calls.
+pub const ONLY_ON_LOOPBACK: &str = "listens only on";
+
 /// A port of this machine. A host name can stand for several of its addresses.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LocalAddress(Vec<SocketAddr>);
@@ -41,6 +44,14 @@ impl LocalAddress {
         let at_port: Vec<Listener> = listeners.iter().filter(has_port).copied().collect();
         let is_on_loopback = !at_port.is_empty() && at_port.iter().all(|one| one.addr.ip().is_loopback());
         (is_on_loopback && self.reached(&at_port).is_empty()).then_some(at_port)
+    }
+
+    /// Says so if a server has this port only on loopback, and this address refuses connections. The server has the
+    /// listeners `own`, the machine has `all`, and the address was resolved from `published`.
+    pub async fn why_only_on_loopback(&self, published: &str, own: &[Listener], all: &[Listener]) -> Option<String> {
+        let at_port = in_words(&self.only_on_loopback(own)?);
+        let why = || format!("{ONLY_ON_LOOPBACK} {at_port}, so callers are refused; let it listen on {published}");
+        self.refuses(all).await.then(why)
     }
 
     /// Whether connections are refused. Without a listener, a rule of the firewall may still redirect them.

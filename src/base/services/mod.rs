@@ -11,6 +11,7 @@ mod check_tasks;
 #[doc(hidden)]
 pub mod dubbo_mapping;
 mod files;
+mod listener_watch;
 mod local_instance;
 mod maintenance;
 #[doc(hidden)]

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use super::LocalServiceError;
+use crate::catalog::caller::client_machine;
 use tidings_core::messaging::covers_topic;
 use tidings_writes::{TokenLimit, WriteRights};
 
@@ -52,7 +53,7 @@ impl Requester {
 
 /// The rights that follow from the token of this task's client alone.
 pub(super) fn rights_of_token() -> WriteRights {
-    WriteRights { limit: Requester::limited(), ..WriteRights::OPEN }
+    WriteRights { limit: Requester::limited(), client: client_machine(), ..WriteRights::OPEN }
 }
 
 /// Checks that the client of this task may write a service.

@@ -17,7 +17,7 @@ use crate::catalog::index_updater::LocalChanges;
 use crate::formats::consul_original::ConsulOriginal;
 use tidings::driver::unix_ms;
 use tidings::host::panics::Panics;
-use tidings::registry::{Registry, Story};
+use tidings::registry::{Registry, Story, StoryStep};
 use tidings_core::effect::{Input, InputError, Report};
 use tidings_core::member_writes::{MemberWrites, ProgramWrites};
 use tidings_core::node::Node;
@@ -178,12 +178,15 @@ impl LocalServicesInner {
     }
 
     fn story(&self, id: &str) -> Story {
-        let checks = self.with(|writes| {
-            let id = Key::from(id);
+        let id = Key::from(id);
+        let (checks, refusal) = self.with(|writes| {
             let is_stand_in = writes.registered(&id).is_some_and(|(own, _)| own.health.is_stand_in);
-            [writes.checks_of(Some(&id)), if is_stand_in { Vec::new() } else { writes.checks_of(None) }]
+            let checks = [writes.checks_of(Some(&id)), if is_stand_in { Vec::new() } else { writes.checks_of(None) }];
+            (checks, writes.refusal_at(&id).cloned())
         });
-        failed_checks(checks.into_iter().flatten(), unix_ms())
+        let mut story = failed_checks(checks.into_iter().flatten(), unix_ms());
+        story.steps.extend(refusal.map(|why| StoryStep { ago_ms: 0, what: why.to_string() }));
+        story
     }
 }
 

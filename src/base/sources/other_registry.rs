@@ -72,9 +72,10 @@ pub(super) fn registered_here(service: &Arc<Service>) -> impl Iterator<Item = Li
 }
 
 /// Whether clients of the other registry should call an instance. A suspicion is only this member's own, and says
-/// nothing about their way to it.
+/// nothing about their way to it. They reach an instance on loopback only if all runs on one machine.
 pub(super) fn gets_calls_elsewhere(one: &ListedInstance<'_>) -> bool {
-    one.gets_calls || (owner_answers(one) && one.instance.status.is_serving())
+    let is_only_local = one.instance.address.host.is_loopback() && !one.member.peer.addr.ip().is_loopback();
+    !is_only_local && (one.gets_calls || (owner_answers(one) && one.instance.status.is_serving()))
 }
 
 /// Another registry, over all connections to it. `E` describes an exported entry.

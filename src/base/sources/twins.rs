@@ -136,7 +136,7 @@ impl TwinFilter {
     fn twins_in_view(&self, name: &str) -> TwinsInView {
         let mut twins = TwinsInView { is_link_down: self.is_link_down, ..TwinsInView::default() };
         let service = self.reader.service(name);
-        for one in service.iter().flat_map(listed).filter(ListedInstance::is_accounted_for) {
+        for one in service.iter().flat_map(listed).filter(ListedInstance::is_confirmed) {
             let side = match &one.instance.origin {
                 None => &mut twins.own,
                 Some(origin) if self.yields_to(origin) => &mut twins.imported,

@@ -293,7 +293,7 @@ impl<'a> ConsulImport<'a> {
         if *self.address == Advertise::Auto {
             return Ok(tidings::Host::WILDCARD.to_string());
         }
-        let address = self.address.resolve(([0, 0, 0, 0], 0).into(), None).map_err(|error| {
+        let address = self.address.resolve(([0, 0, 0, 0], 0).into()).map_err(|error| {
             CliFailure::new(Exit::Usage, format!("{place} has no address: set it with --address: {error}"))
         })?;
         Ok(address.ip().to_string())

@@ -75,6 +75,7 @@ async fn run_until_left(
         _ = signals.stop.next() => return Ok(()),
         () = output.closed() => return Ok(()),
     };
+    agent.services.watch_listeners();
     #[cfg(unix)]
     note_user_of(args.data_dir.as_deref(), DataDirUser::Node);
     tokio::select! {

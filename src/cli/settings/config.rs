@@ -10,7 +10,6 @@ use std::path::PathBuf;
 
 use super::tuning;
 use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
-use tidings::net::advertise::AdvertiseError;
 use tidings::store::saved_cluster;
 use tidings_agent_base::http::config::ConfigEntry;
 use tidings_core::settings::estimate::Estimate;
@@ -219,16 +218,10 @@ fn check(file: &FileArg) -> Result<String, CliFailure> {
     validate(&node, &member.shown)?;
     let Some(file) = file else { return Ok("there is no configuration file; none is required\n".to_owned()) };
     let missing = ["name", "cluster"].into_iter().filter(|id| !merged.is_given(id));
-    let mut notes: String = missing.map(|id| format!("the file has no {id}, so the start needs --{id}\n")).collect();
+    let notes: String = missing.map(|id| format!("the file has no {id}, so the start needs --{id}\n")).collect();
     if let Some(dir) = node.data_dir.as_ref().filter(|_| merged.is_given("cluster")) {
         saved_cluster::check(dir, node.cluster.as_str())
             .map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
-    }
-    if let Err(error @ AdvertiseError::Ambiguous { .. }) = node.advertise.resolve(node.bind, None)
-        && node.join.is_empty()
-    {
-        writeln!(notes, "a start fails unless its data directory has the last address, because {error}")
-            .expect("writing to a string does not fail");
     }
     let has_slips = super::validate::likely_slips(&member.shown).next().is_some();
     #[cfg(unix)]

@@ -91,8 +91,3 @@ def test_the_last_address_or_the_route_to_the_seeds_decides(network, net):
         host.shell(DOCKER)
     assert address_of(first.start("first", "--data-dir", "data")) == first.ip
     assert address_of(second.start("second", "--join", first.ip)) == second.ip
-
-
-def test_a_member_does_not_guess_between_two_addresses(host):
-    host.shell(DOCKER)
-    host.start("agent").agent.wait_for_line("several addresses fit")

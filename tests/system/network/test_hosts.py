@@ -27,7 +27,9 @@ def hosts_with_ipv4(network, count):
 def start_name_server(network, ip):
     command = """dnsmasq --no-daemon --no-resolv --no-hosts --conf-file=/dev/null --user=root --pid-file=
         --host-record=one.test,10.77.0.1 --host-record=six.test,fd77::1 --srv-host=_tidings._udp.test,one.test,7900
-        --address=/many.test/10.77.0.99 --address=/many.test/10.77.0.1"""
+        --address=/many.test/10.77.0.99 --address=/many.test/10.77.0.1 --local=/test/ --edns-packet-max=512"""
+    # They need more than one datagram, and none has an address.
+    command += "".join(f" --srv-host=_tidings._udp.test,retired-{number}.test,7900" for number in range(100))
     Host(network, ip).launch("dnsmasq", *command.split()).wait_for_line("started")
     use_name_server(ip, network.dir)
 

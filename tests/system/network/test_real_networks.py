@@ -52,7 +52,6 @@ def api_ids(host: Host) -> set[str]:
 def test_bridge_address(network: Network) -> None:
     """A host with Docker's bridge loses its address for 1.5 s. It keeps that address, and never takes the bridge's."""
     seed, host = Host(network, SEED).start("seed").wait_until_ready(), Host(network, "10.9.0.2")
-    # An agent that finds both addresses at its start asks which one to advertise. So Docker starts after it.
     host.start("docker", *JOIN, *WEB).wait_until_ready()
     host.shell(f"""
         ip link add docker0 up type bridge; ip addr add {BRIDGE}/16 dev docker0

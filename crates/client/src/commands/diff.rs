@@ -120,6 +120,10 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
             fields.remove("is_self");
             fields.remove("kept");
             fields.remove("gets_calls");
+            if fields.get("unhealthy_reason").is_some_and(|reason| reason == crate::output::calls::LOOPBACK) {
+                fields.remove("unhealthy_reason");
+                fields.insert("healthy".to_owned(), true.into());
+            }
             // An agent of 0.1.6 repeats `unhealthy_reason` under this key.
             fields.remove("out");
         }

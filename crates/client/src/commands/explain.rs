@@ -9,14 +9,14 @@ use super::outages::outage_name;
 use super::read::{member_result, service_path};
 use super::show::{age, member_state};
 use super::situation::network_lines;
-use super::troubles::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK, RemoteMembers, address_trouble, size_trouble};
+use super::troubles::{address_trouble, size_trouble};
 use super::{Common, Screen};
 use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
 use crate::output::{Output, table};
 use crate::v2::{
-    CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstanceJson, InstancesJson, MembersJson,
-    ServiceJson, SourcesJson, WithheldJson,
+    CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstanceJson, InstancesJson, ServiceJson,
+    SourcesJson, WithheldJson,
 };
 
 /// Maximum number of instances that are explained, and of events that are shown, for one name.
@@ -200,9 +200,7 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
         let healthy = found.iter().filter(|one| one.healthy).count();
         screen.line(title_line(&format!("{name}: {called} of {all} instances {verb} calls; healthy: {healthy}"))).await;
     }
-    let MembersJson { members, .. } = api.read("/v2/members").await?;
-    let remote = RemoteMembers::among(&members);
-    let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0 || remote.has_on_loopback(one);
+    let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0;
     if found.iter().any(is_in_trouble) {
         found.retain(is_in_trouble);
     }
@@ -215,9 +213,6 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
             one.record.namespace.as_ref().map(|name| format!("; only callers in the namespace {name} find it"));
         let title = format!("{id} at {} {calls}{}", one.record.address, namespace.unwrap_or_default());
         show(screen, title, &answer, &answer.cause).await?;
-        if remote.has_on_loopback(one) && screen.is_table() {
-            screen.line(format!("Trouble: it is {ON_REMOTE_LOOPBACK}; {LEAVE_LOOPBACK}")).await;
-        }
     }
     if found.len() > EXPLAINED_MAX && screen.is_table() {
         screen.line(format!("and {} more; tidings get lists all", found.len() - EXPLAINED_MAX)).await;

@@ -9,6 +9,12 @@ use tidings_core::view::{Service, ServiceInstance, UnhealthyReason, ViewReader};
 use super::table::{Cell, GREEN, RED, YELLOW};
 use crate::v2::InstanceJson;
 
+/// The `unhealthy_reason` of an instance that is healthy on its own machine.
+pub const LOOPBACK: &str = "loopback";
+/// What is wrong with such an instance, and the remedy.
+pub const ON_REMOTE_LOOPBACK: &str = "on the loopback address of another machine, and gets calls only from there";
+pub const LEAVE_LOOPBACK: &str = "let the program listen on 0.0.0.0, and register that address";
+
 /// Whether an instance gets calls, and why.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct InstanceCalls {
@@ -71,6 +77,7 @@ pub fn unhealthy_reason(one: &ServiceInstance) -> Option<String> {
     one.unhealthy_reason().map(|reason| match reason {
         UnhealthyReason::Status(status) => status.as_str().to_owned(),
         UnhealthyReason::Member(state) => format!("member_{state}"),
+        UnhealthyReason::Loopback => LOOPBACK.to_owned(),
     })
 }
 

@@ -25,9 +25,10 @@ pub struct InstanceJson {
     /// happened.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub evidence_ms: Option<u64>,
-    /// Whether the status of the instance allows calls, and its member is reachable.
+    /// Whether the status of the instance allows calls, its member is reachable, and it is not on the loopback
+    /// address of another machine than that of the client.
     pub healthy: bool,
-    /// Why the instance is not healthy: its status, or `member_` and the state of its member.
+    /// Why the instance is not healthy: its status, `loopback`, or `member_` and the state of its member.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["critical", "member_unreachable"]))]
     pub unhealthy_reason: Option<String>,
@@ -48,6 +49,19 @@ pub struct InstanceJson {
     pub origin: Option<Arc<Origin>>,
     #[schemars(with = "RecordJson")]
     pub record: Arc<Instance>,
+}
+
+impl InstanceJson {
+    /// Whether the instance gets no calls only because it is on the loopback address of another machine.
+    pub fn is_on_remote_loopback(&self) -> bool {
+        self.unhealthy_reason.as_deref() == Some(crate::output::calls::LOOPBACK)
+    }
+
+    /// The instance with the health that it has on its own machine, which is the same at all agents.
+    #[must_use]
+    pub fn as_on_its_machine(self) -> Self {
+        if self.is_on_remote_loopback() { Self { healthy: true, unhealthy_reason: None, ..self } } else { self }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

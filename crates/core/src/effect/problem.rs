@@ -78,6 +78,15 @@ pub enum Warning {
         /// Why the datagram was not accepted.
         problem: KeyProblem,
     },
+    /// Another member advertises an address at which this member reaches only itself.
+    #[error(
+        "another member advertises {addr}, but that address leads back to this member, as the bridge for containers \
+         does on every host; upgrade that member, or give it another --advertise"
+    )]
+    ReachesItself {
+        /// The address that the other member advertises.
+        addr: SocketAddr,
+    },
     /// No seed has answered yet.
     #[error("no answer from {seeds} seed addresses after {tries} tries; still trying")]
     NoSeedAnswers {

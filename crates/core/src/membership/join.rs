@@ -184,6 +184,10 @@ impl Contacts {
         self.pending.remove(&addr);
     }
 
+    pub(crate) fn is_own_addr(&self, addr: SocketAddr) -> bool {
+        self.own_addrs.contains(&addr)
+    }
+
     /// Notes that the address of this member has changed. Another member may get the old one.
     pub(crate) fn replace_own_addr(&mut self, before: SocketAddr, after: SocketAddr) {
         self.own_addrs.remove(&before);

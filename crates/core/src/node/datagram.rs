@@ -22,6 +22,12 @@ use crate::wire::{
 const SETTLED_AFTER: Duration = Duration::from_secs(1);
 
 impl Node {
+    /// The kind of an opened datagram; `None` unless it is one of this member's cluster.
+    pub fn kind_of_datagram(&self, bytes: &[u8]) -> Option<DatagramKind> {
+        let header = if is_private_datagram(bytes) { pair::gossip_header(bytes)? } else { Header::read(bytes).ok()?.0 };
+        (header.cluster == self.own.peer.cluster()).then_some(header.kind)
+    }
+
     pub(super) fn on_datagram(
         &mut self,
         now: Time,
@@ -323,6 +329,9 @@ impl Node {
         }
         if header.is_from(&self.peer()) {
             self.contacts.add_own_addr(from);
+            if self.roster.is_present_at(from) {
+                self.warn(now, from, Warning::ReachesItself { addr: from }, out);
+            }
             return Ok(());
         }
         let peer = hello.peer(header);

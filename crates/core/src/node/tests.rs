@@ -34,6 +34,8 @@ pub(super) struct TestNodes {
     busy: Vec<SocketAddr>,
     /// With this, the link is slow: a larger answer is refused after 5 s.
     answer_bytes_max: usize,
+    /// An address at which each node reaches itself.
+    bridge: Option<SocketAddr>,
 }
 
 pub(super) fn addr(n: u16) -> SocketAddr {
@@ -75,6 +77,7 @@ impl TestNodes {
             newer: Vec::new(),
             busy: Vec::new(),
             answer_bytes_max: usize::MAX,
+            bridge: None,
         }
     }
 
@@ -120,11 +123,13 @@ impl TestNodes {
             self.events.extend(out.events.into_iter().map(|event| (from, event)));
             for datagram in out.datagrams {
                 self.datagrams.push((from, datagram.to, datagram.bytes.clone()));
-                todo.extend(self.deliver(datagram.to, Input::Datagram { from, bytes: &datagram.bytes }));
+                let (to, from) = self.route(datagram.to, from);
+                todo.extend(self.deliver(to, Input::Datagram { from, bytes: &datagram.bytes }));
             }
             for request in out.requests {
                 self.asks.push(request.bytes.clone());
-                let asked = self.deliver(request.to.addr, Input::Request { from, token: 0, bytes: request.bytes });
+                let (to, source) = self.route(request.to.addr, from);
+                let asked = self.deliver(to, Input::Request { from: source, token: 0, bytes: request.bytes });
                 let (asked, reply) = match asked {
                     Some((at, mut out)) => {
                         let reply = out.replies.pop().and_then(|reply| reply.bytes).ok_or(StreamFailure::Refused);
@@ -142,6 +147,11 @@ impl TestNodes {
             }
         }
         result
+    }
+
+    /// The node that gets a message, and the source address that it sees.
+    fn route(&self, to: SocketAddr, from: SocketAddr) -> (SocketAddr, SocketAddr) {
+        if Some(to) == self.bridge { (from, to) } else { (to, from) }
     }
 
     fn deliver(&mut self, at: SocketAddr, input: Input<'_>) -> Option<(SocketAddr, Outbox)> {
@@ -206,6 +216,25 @@ impl TestNodes {
         let first = digests.next();
         digests.all(|digest| Some(digest) == first)
     }
+}
+
+#[test]
+fn a_member_that_reaches_itself_at_the_address_of_its_seed_says_so_and_joins_only_after_the_seed_has_moved() {
+    let (mut nodes, bridge) = (TestNodes::joined(1), addr(99));
+    nodes.bridge = Some(bridge);
+    nodes.handle_input(addr(1), Input::ChangeAddress(bridge)).unwrap();
+    nodes.start(Config { must_join: true, ..config(2, 1, &[1]) });
+    nodes.run(Duration::from_secs(10));
+    assert!(!nodes.node(2).is_ready());
+    assert!(
+        nodes
+            .events_of(2)
+            .any(|event| matches!(event, Event::Warning(Warning::ReachesItself { addr }) if *addr == bridge))
+    );
+    nodes.handle_input(addr(1), Input::ChangeAddress(addr(1))).unwrap();
+    nodes.run(Duration::from_secs(5));
+    assert!(nodes.node(2).is_ready());
+    assert_eq!(nodes.node(1).digest(), nodes.node(2).digest());
 }
 
 #[test]

@@ -32,6 +32,17 @@ impl Host {
         };
         ip.is_some_and(|ip| ip.to_canonical().is_unspecified())
     }
+
+    /// Whether this is `localhost` or a loopback address, and so means another machine on each machine.
+    pub fn is_loopback(&self) -> bool {
+        match self {
+            Self::Ip(ip) => ip.to_canonical().is_loopback(),
+            Self::Name(name) => {
+                name.trim_end_matches('.').eq_ignore_ascii_case("localhost")
+                    || name.parse().is_ok_and(|ip| Self::Ip(ip).is_loopback())
+            }
+        }
+    }
 }
 
 impl fmt::Display for Host {

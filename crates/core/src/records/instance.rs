@@ -117,6 +117,11 @@ impl Instance {
     /// instance would have otherwise, or `pending` if the lease has run out only by the absence of its agent.
     pub const LEASE_EXPIRED: &'static str = "tidings-lease-expired";
 
+    /// A metadata key with the address of the machine of an instance on loopback, if that is not the machine of its
+    /// member. The value is empty if the machine is not known.
+    #[doc(hidden)]
+    pub const MACHINE: &'static str = "tidings-machine";
+
     /// A metadata key that marks an instance whose program stands still.
     #[doc(hidden)]
     pub const STALLED: &'static str = "tidings-stalled";

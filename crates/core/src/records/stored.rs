@@ -59,6 +59,7 @@ pub(crate) struct PackedHealth {
     is_shared: bool,
     has_weight: bool,
     is_substitute: bool,
+    is_on_loopback: bool,
 }
 
 static STATUSES: [InstanceStatus; 5] = [
@@ -79,6 +80,7 @@ impl PackedHealth {
             is_shared: IdSpace::of(instance).is_some(),
             has_weight: instance.weight > 0,
             is_substitute: instance.is_substitute(),
+            is_on_loopback: instance.address.host.is_loopback(),
         }
     }
 }
@@ -344,6 +346,11 @@ impl PackedInstance {
     /// Whether the weight is above 0.
     pub fn has_weight(&self) -> bool {
         self.0.health().is_some_and(|health| health.has_weight)
+    }
+
+    /// Whether the address is a loopback address.
+    pub fn is_on_loopback(&self) -> bool {
+        self.0.health().is_some_and(|health| health.is_on_loopback)
     }
 
     pub(crate) fn is_substitute(&self) -> bool {

@@ -52,6 +52,8 @@ struct ServicePart {
     unpacked: Option<Box<Lists<ServiceInstance>>>,
     self_preservation: SelfPreservation<InstanceKey>,
     kept: Option<KeepReason>,
+    /// The number of instances on a loopback address.
+    loopback_len: usize,
     /// Whether an instance has changed since the last publication.
     has_changed: bool,
     /// The snapshot of this part that readers see; `None` if they need a new one.
@@ -66,6 +68,8 @@ impl ServicePart {
             return None;
         }
         self.has_changed = true;
+        let on_loopback = |one: &Option<PackedEntry>| one.iter().filter(|one| one.instance.is_on_loopback()).count();
+        self.loopback_len = self.loopback_len + on_loopback(&offered) - on_loopback(&before);
         let was_healthy = before.as_ref().is_some_and(PackedEntry::is_healthy);
         let is_silent = offered.as_ref().is_some_and(PackedEntry::is_last_known_good);
         self.self_preservation.note_change(now, place.clone(), was_healthy, is_silent);
@@ -105,7 +109,7 @@ impl ServicePart {
     fn snapshot(&mut self, name: &Arc<str>, revision: u64) -> Arc<Service> {
         Arc::clone(self.snapshot.get_or_insert_with(|| {
             let part = Service::part(Arc::clone(name), self.scope.clone(), self.packed.clone(), self.kept, revision);
-            Arc::new(part.with_unpacked(self.unpacked.as_deref().cloned()))
+            Arc::new(part.with_loopback(self.loopback_len > 0).with_unpacked(self.unpacked.as_deref().cloned()))
         }))
     }
 }
@@ -186,7 +190,9 @@ impl ServiceEntries {
         for (place, entry) in std::mem::take(&mut self.changed) {
             let mut offered = entry.and_then(|entry| {
                 let member = owners.member_for(place.1, &entry.instance)?;
-                Some(PackedEntry::new(entry.instance, member, entry.is_present))
+                let mut offered = PackedEntry::new(entry.instance, member, entry.is_present);
+                offered.is_out_of_reach = !owners.own_machine.reaches(&offered);
+                Some(offered)
             });
             let its_part = offered.as_ref().map(|offered| self.part_for(&offered.instance));
             let mut unpacked = None;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::machine::OwnMachine;
 use super::stand_in::stand_in;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::records::shared::metadata::NamedLease;
@@ -13,6 +14,7 @@ use crate::records::{Key, PackedInstance};
 pub(super) struct ListedOwners {
     pub(super) members: BTreeMap<NodeId, Arc<Member>>,
     former_holders: BTreeMap<NodeId, FormerHolder>,
+    pub(super) own_machine: OwnMachine,
 }
 
 #[derive(Debug)]

@@ -18,11 +18,12 @@ pub struct PackedEntry {
     /// See [`ServiceInstance::is_present`].
     pub is_present: bool,
     is_kept: bool,
+    pub(super) is_out_of_reach: bool,
 }
 
 impl PackedEntry {
     pub(super) const fn new(instance: PackedInstance, member: Arc<Member>, is_present: bool) -> Self {
-        Self { instance, member, is_present, is_kept: false }
+        Self { instance, member, is_present, is_kept: false, is_out_of_reach: false }
     }
 
     /// Decodes the instance, anew at each call.
@@ -32,13 +33,23 @@ impl PackedEntry {
 
     /// See [`ServiceInstance::is_healthy`].
     pub fn is_healthy(&self) -> bool {
+        !self.is_out_of_reach && self.is_healthy_on_its_machine()
+    }
+
+    /// See [`ServiceInstance::is_healthy_on_its_machine`].
+    pub fn is_healthy_on_its_machine(&self) -> bool {
         is_healthy(self.is_present, self.instance.is_serving(), &self.member)
+    }
+
+    /// See [`ServiceInstance::is_out_of_reach`].
+    pub const fn is_out_of_reach(&self) -> bool {
+        self.is_out_of_reach
     }
 
     /// See [`ServiceInstance::is_last_known_good`].
     pub fn is_last_known_good(&self) -> bool {
         let may_serve = self.instance.is_serving() || self.instance.has_only_lost_its_lease();
-        is_last_known_good(may_serve, self.is_healthy(), &self.member)
+        !self.is_out_of_reach && is_last_known_good(may_serve, self.is_healthy(), &self.member)
     }
 
     /// See [`ServiceInstance::is_kept`].
@@ -49,6 +60,7 @@ impl PackedEntry {
     /// Like [`unpack`](Self::unpack), for an instance that was decoded before.
     pub(super) fn with_instance(&self, instance: Arc<Instance>) -> ServiceInstance {
         let mut unpacked = ServiceInstance::new(instance, Arc::clone(&self.member), self.is_present);
+        unpacked.is_out_of_reach = self.is_out_of_reach;
         unpacked.set_kept(self.is_kept);
         unpacked
     }
@@ -64,7 +76,7 @@ impl ListEntry for PackedEntry {
     }
 
     fn set_kept(&mut self, is_kept: bool) {
-        let is_serving = self.is_present && self.instance.is_serving();
+        let is_serving = self.is_present && !self.is_out_of_reach && self.instance.is_serving();
         self.is_kept = (is_kept && self.is_last_known_good()) || is_always_kept(is_serving, &self.member);
     }
 }

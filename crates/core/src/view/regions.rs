@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::directory::{EditedShards, ServiceDirectory};
 use super::failover::{Failover, RegionCandidate};
+use super::machine::OwnMachine;
 use super::reader::SharedView;
 use super::scope::LookupRegion;
 use super::snapshot::Service;
@@ -20,13 +21,21 @@ pub(super) struct Regions {
     /// The sources, if they have changed since the last publication.
     sources: Option<Vec<SourceStatus>>,
     failover: Failover,
+    own_machine: OwnMachine,
     /// The snapshots of the last publication.
     published: Vec<(LookupRegion, Arc<Service>)>,
 }
 
 impl Regions {
     pub(super) fn apply(&mut self, region: &Arc<str>, report: &Report) {
-        self.views.entry(Arc::clone(region)).or_default().apply_report(report);
+        let view = self.views.entry(Arc::clone(region)).or_default();
+        view.set_own_machine(self.own_machine.clone());
+        view.apply_report(report);
+    }
+
+    pub(super) fn set_own_machine(&mut self, machine: &OwnMachine) {
+        self.own_machine = machine.clone();
+        self.views.values_mut().for_each(|view| view.set_own_machine(machine.clone()));
     }
 
     pub(super) fn set_sources(&mut self, sources: &[SourceStatus]) {

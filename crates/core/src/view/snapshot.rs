@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::calls::CallVerdict;
 use super::lists::{Instances, ListEntry, Lists};
+use super::machine::SeenFromOutside;
 use super::packed_entry::PackedEntry;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::records::{Instance, InstanceStatus, Key};
@@ -26,24 +27,36 @@ pub struct ServiceInstance {
     /// the list as a last known good one.
     pub is_present: bool,
     is_kept: bool,
+    pub(super) is_out_of_reach: bool,
 }
 
 impl ServiceInstance {
     pub(super) const fn new(instance: Arc<Instance>, member: Arc<Member>, is_present: bool) -> Self {
-        Self { instance, member, is_present, is_kept: false }
+        Self { instance, member, is_present, is_kept: false, is_out_of_reach: false }
     }
 
-    /// Whether the instance should get traffic: it is registered, its status says that it serves, and its member is
-    /// reachable.
+    /// Whether the instance should get traffic: it is registered, its status says that it serves, its member is
+    /// reachable, and it is not [out of reach](Self::is_out_of_reach).
     pub fn is_healthy(&self) -> bool {
+        !self.is_out_of_reach && self.is_healthy_on_its_machine()
+    }
+
+    /// Like [`is_healthy`](Self::is_healthy), but with the same result on every machine.
+    #[doc(hidden)]
+    pub fn is_healthy_on_its_machine(&self) -> bool {
         is_healthy(self.is_present, self.instance.status.is_serving(), &self.member)
+    }
+
+    /// Whether the instance is on the loopback address of another machine. It then gets no calls from this one.
+    pub const fn is_out_of_reach(&self) -> bool {
+        self.is_out_of_reach
     }
 
     /// Whether the instance serves according to its owner, but the owner does not answer or its lease has run out. Such
     /// an instance is called last known good. [`is_kept`](Self::is_kept) says whether to use it anyway.
     pub fn is_last_known_good(&self) -> bool {
         let may_serve = self.instance.status.is_serving() || self.instance.has_only_lost_its_lease();
-        is_last_known_good(may_serve, self.is_healthy(), &self.member)
+        !self.is_out_of_reach && is_last_known_good(may_serve, self.is_healthy(), &self.member)
     }
 
     /// Whether the owner does not answer, and the instance is kept for use if no healthy one is left; see
@@ -58,6 +71,7 @@ impl ServiceInstance {
             return None;
         }
         Some(match self.member.state {
+            _ if self.is_healthy_on_its_machine() => UnhealthyReason::Loopback,
             MemberState::Reachable if self.is_present => UnhealthyReason::Status(self.instance.status.clone()),
             MemberState::Reachable => UnhealthyReason::Member(MemberState::Down),
             state => UnhealthyReason::Member(state),
@@ -68,7 +82,8 @@ impl ServiceInstance {
     /// ignored.
     fn is_same(&self, other: &Self) -> bool {
         let same_instance = Arc::ptr_eq(&self.instance, &other.instance) || self.instance == other.instance;
-        same_instance && self.is_present == other.is_present && is_same_member(&self.member, &other.member)
+        let same_marks = (self.is_present, self.is_out_of_reach) == (other.is_present, other.is_out_of_reach);
+        same_instance && same_marks && is_same_member(&self.member, &other.member)
     }
 }
 
@@ -82,7 +97,7 @@ impl ListEntry for ServiceInstance {
     }
 
     fn set_kept(&mut self, is_kept: bool) {
-        let is_serving = self.is_present && self.instance.status.is_serving();
+        let is_serving = self.is_present && !self.is_out_of_reach && self.instance.status.is_serving();
         self.is_kept = (is_kept && self.is_last_known_good()) || is_always_kept(is_serving, &self.member);
     }
 }
@@ -113,6 +128,8 @@ pub enum UnhealthyReason {
     Status(InstanceStatus),
     /// The member of the instance is not reachable.
     Member(MemberState),
+    /// The instance is healthy, but on the loopback address of another machine.
+    Loopback,
 }
 
 /// Why the last known good instances of a service are kept for use.
@@ -152,6 +169,8 @@ pub struct Service {
     unpacked: UnpackedLists,
     kept: Option<KeepReason>,
     revision: u64,
+    has_loopback: bool,
+    seen_from_outside: OnceLock<Box<SeenFromOutside>>,
     /// The same instances, grouped by the namespace and the group that they name, and sorted by these. Empty if all
     /// instances name the same ones, which is the usual case.
     parts: Vec<Arc<Self>>,
@@ -185,13 +204,36 @@ impl Service {
         kept: Option<KeepReason>,
         revision: u64,
     ) -> Self {
-        Self { name, scope, packed, unpacked: UnpackedLists::default(), kept, revision, parts: Vec::new() }
+        Self { packed, kept, revision, ..Self::combined(name, scope, Vec::new()) }
+    }
+
+    pub(super) fn with_loopback(self, has_loopback: bool) -> Self {
+        Self { has_loopback, ..self }
+    }
+
+    /// Whether an instance is on a loopback address.
+    #[doc(hidden)]
+    pub const fn has_loopback(&self) -> bool {
+        self.has_loopback
+    }
+
+    pub(super) const fn seen_from_outside(&self) -> &OnceLock<Box<SeenFromOutside>> {
+        &self.seen_from_outside
     }
 
     /// Combines several parts of a service.
     pub(super) fn combined(name: Arc<str>, scope: LookupScope, parts: Vec<Arc<Self>>) -> Self {
-        let kept = parts.iter().find_map(|part| part.kept);
-        Self { name, scope, packed: Lists::default(), unpacked: UnpackedLists::default(), kept, revision: 0, parts }
+        Self {
+            name,
+            scope,
+            packed: Lists::default(),
+            unpacked: UnpackedLists::default(),
+            kept: parts.iter().find_map(|part| part.kept),
+            revision: 0,
+            has_loopback: parts.iter().any(|part| part.has_loopback),
+            seen_from_outside: OnceLock::new(),
+            parts,
+        }
     }
 
     /// Adds the decoded instances, if there are any.

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use super::directory::{EditedShards, ServiceDirectory, ServiceSlot};
 use super::entries::{InstanceEntry, ServiceEntries};
 use super::failover::FailoverDirectory;
+use super::machine::OwnMachine;
 use super::owned::OwnedInstances;
 use super::owners::ListedOwners;
 use super::reader::{Members, SharedView, ViewReader};
@@ -88,6 +89,19 @@ impl View {
     pub fn fail_over_to(&mut self, order: Vec<Arc<str>>) {
         if !order.is_empty() {
             self.shared.failover.get_or_init(|| FailoverDirectory { order, services: ServiceDirectory::new() });
+        }
+    }
+
+    /// Sets the machine of this view's member, which decides about the instances on loopback.
+    pub fn set_own_machine(&mut self, machine: OwnMachine) {
+        if self.owners.own_machine == machine {
+            return;
+        }
+        self.regions.set_own_machine(&machine);
+        self.owners.own_machine = machine;
+        let all = self.by_owner.iter().flat_map(|(owner, owned)| owned.entries().map(|entry| (*owner, entry)));
+        for (owner, entry) in all.filter(|(_, entry)| entry.instance.is_on_loopback()).collect::<Vec<_>>() {
+            self.change(entry.instance.service()).put(owner, entry, false);
         }
     }
 

@@ -89,6 +89,20 @@ pub(crate) enum FrameRequest {
     CompareBuckets { asker: Requester, salt: u64, sums: Vec<u64>, members: MemberSums },
 }
 
+impl FrameRequest {
+    /// The member that asks; `None` for an introduction, whose records say that.
+    pub(crate) const fn asker(&self) -> Option<&Requester> {
+        match self {
+            Self::Pull { asker, .. }
+            | Self::Compare { asker, .. }
+            | Self::Trade { asker, .. }
+            | Self::Content { asker, .. }
+            | Self::CompareBuckets { asker, .. } => Some(asker),
+            Self::Introduce { .. } => None,
+        }
+    }
+}
+
 /// A response.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum FrameResponse {

@@ -17,7 +17,7 @@ use crate::driver::stats::DriverStats;
 use crate::host::clock::unix_ms;
 use crate::host::panics::Panics;
 use crate::identity::MemberIdentity;
-use crate::store::data_dir::{DataDir, DataDirError, SavedStart};
+use crate::store::data_dir::{DataDir, DataDirError, SavedAddress, SavedStart};
 use crate::store::disk_watch;
 use crate::store::saved_keyring::KeyringChoice;
 use crate::store::saved_view::{SAVED_INSTANCES_MAX, SavedView, VIEW_BYTES_MAX};
@@ -54,8 +54,7 @@ struct DataDirState {
     /// The id to save. A member with an identity derives its real id from it.
     drawn_id: NodeId,
     epoch: Epoch,
-    /// The address that this member advertises.
-    address: Option<SocketAddr>,
+    address: SavedAddress,
     members: Vec<(NodeId, SocketAddr)>,
     /// The keyring, if it was changed since the start.
     ring: Option<Keyring>,
@@ -207,18 +206,18 @@ impl DataDirWriter {
         });
     }
 
-    /// The address that this member advertised last, in this start or in an earlier one.
-    pub(super) fn last_address(&self) -> Option<SocketAddr> {
+    /// What this member has saved of its address, in this start or in an earlier one.
+    pub(super) fn saved_address(&self) -> SavedAddress {
         self.state.borrow().address
     }
 
     /// Saves this member's id, epoch and address, if one of them has changed.
-    pub(super) fn save_member_id(&self, peer: &Peer, id_salt: Option<u32>) {
+    pub(super) fn save_member_id(&self, peer: &Peer, id_salt: Option<u32>, address: SavedAddress) {
         self.state.send_if_modified(|known| {
             if known.id != peer.id {
                 known.drawn_id = id_salt.map_or(peer.id, |salt| NodeId(salt.into()));
             }
-            let now = (peer.id, peer.epoch(), Some(peer.addr));
+            let now = (peer.id, peer.epoch(), address);
             let is_new = (known.id, known.epoch, known.address) != now;
             (known.id, known.epoch, known.address) = now;
             is_new

@@ -26,12 +26,14 @@ use crate::host::random::salt;
 use crate::identity::renewal::Renewal;
 use crate::identity::{IdentityError, not_accepted};
 use crate::net::icmp::DatagramError;
+use crate::net::own_address::{DatagramArrival, OwnAddress};
 use crate::net::seeds::ResolvedSeeds;
 use crate::net::send_rationing::SendRationing;
 use crate::net::sent_datagrams::SentDatagrams;
 use crate::net::socket::Socket;
 use crate::net::streams::{InboundRequest, Streams};
 use crate::registry::{ChangeTagsError, TagEdit};
+use crate::store::data_dir::SavedAddress;
 use crate::store::recorder::Recorder;
 use crate::trust::keys::Keyring;
 use crate::trust::rotate::{KeyChange, KeysError, KeysStatus, Rotation};
@@ -82,6 +84,8 @@ pub(super) struct EffectRunnerParts {
     pub(super) answers: mpsc::UnboundedSender<StreamResponse>,
     pub(super) seal: Seal,
     pub(super) rotation: Rotation,
+    /// `None` if the advertised address is fixed.
+    pub(super) own_address: Option<OwnAddress>,
     /// `None` if this member uses no TCP.
     pub(super) hosts: Option<HostConnects>,
 }
@@ -100,6 +104,7 @@ pub(super) struct EffectRunner {
     keys: KeyExchange,
     identity: Option<IdentityKeeper>,
     seal: Seal,
+    own_address: Option<OwnAddress>,
     sent: SentDatagrams,
     receipts: HeldReceipts,
     rationing: SendRationing,
@@ -119,7 +124,19 @@ pub(super) struct EffectRunner {
 
 impl EffectRunner {
     pub(super) fn new(parts: EffectRunnerParts) -> Self {
-        let EffectRunnerParts { node, recorder, socket, streams, view, shared, answers, seal, rotation, hosts } = parts;
+        let EffectRunnerParts {
+            node,
+            recorder,
+            socket,
+            streams,
+            view,
+            shared,
+            answers,
+            seal,
+            rotation,
+            own_address,
+            hosts,
+        } = parts;
         Self {
             identity: shared.identity.clone().map(|identity| IdentityKeeper::new(identity, shared.saved.clone())),
             node,
@@ -132,6 +149,7 @@ impl EffectRunner {
             streams,
             shared,
             seal,
+            own_address,
             sent: SentDatagrams::default(),
             receipts: HeldReceipts::default(),
             rationing: SendRationing::default(),
@@ -298,7 +316,14 @@ impl EffectRunner {
         let opened = self.seal.open(bytes, |id| self.node.nonce_of(id));
         match opened {
             Ok(Opened { bytes, is_other_key }) => {
-                let _ = self.handle_quoting(Input::Datagram { from, bytes }, quote);
+                let arrival = self.arrival_at_provisional_address(from, bytes);
+                if let Some(arrival) = arrival {
+                    self.update_address(|own, now| own.note_arrival(now, arrival));
+                }
+                let result = self.handle_quoting(Input::Datagram { from, bytes }, quote);
+                if let (Some(own), Some(arrival), Ok(())) = (&mut self.own_address, arrival, result) {
+                    own.note_accepted(arrival);
+                }
                 if is_other_key {
                     self.keys.exchange_if_due(from, now);
                 }
@@ -306,6 +331,28 @@ impl EffectRunner {
             Err(OpenError::Key { problem, is_hello }) => self.refuse(from, problem, is_hello, quote),
             Err(_) => {}
         }
+    }
+
+    fn arrival_at_provisional_address(&self, from: SocketAddr, bytes: &[u8]) -> Option<DatagramArrival> {
+        self.own_address.as_ref().filter(|own| own.is_provisional())?;
+        let kind = self.node.kind_of_datagram(bytes)?;
+        Some(DatagramArrival { kind, from: from.ip(), at: self.socket.asked_address()? })
+    }
+
+    /// Lets `update` choose the advertised address again, unless that is fixed, and tells the node of a new one.
+    pub(super) fn update_address(&mut self, update: impl FnOnce(&mut OwnAddress, Time)) {
+        let Some(own) = &mut self.own_address else { return };
+        let before = own.advertised();
+        update(own, self.shared.clock.now());
+        let addr = own.advertised();
+        if addr != before {
+            tracing::warn!(target: NODE_LOG, "the advertised address is {addr} now; all members are told");
+            let _ = self.handle_input(Input::ChangeAddress(addr));
+        }
+    }
+
+    pub(super) fn address_to_save(&self) -> SavedAddress {
+        self.own_address.as_ref().map_or_else(|| SavedAddress::stated(self.node.peer().addr), OwnAddress::to_save)
     }
 
     /// Handles an ICMP error about a datagram. If it quotes a datagram that this member has just sent, the answer "no
@@ -562,6 +609,7 @@ impl EffectRunner {
     /// Publishes the events that were collected since the last call; see [`EventPublisher::publish`]. The ledger must
     /// see each event exactly once, so nothing may come between it and the view.
     pub(super) fn publish_events(&mut self) {
+        self.events.set_own_ip(self.node.peer().addr.ip());
         self.publish_reports();
         // A reply to a query of this member itself is a further event.
         while !self.output.messaging.is_empty() {

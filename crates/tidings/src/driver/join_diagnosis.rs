@@ -14,8 +14,8 @@ use tokio::time::{sleep, timeout};
 use super::SharedDriverState;
 use super::seed_list::may_be_balancer;
 use crate::NODE_LOG;
+use crate::host::interfaces::is_foreign;
 use crate::net::hello_probe::{HelloProbe, HelloSize};
-use crate::net::own_address::is_foreign;
 use crate::net::streams::{HandshakeRefusal, Streams};
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::rotate::Trust;
@@ -137,6 +137,11 @@ enum Obstacle {
     TransferStopped,
     #[error("leads back to this member, as a balancer can; this member asks again from other ports")]
     LeadsBack,
+    #[error(
+        "advertises {0}, an address of this machine, so this member reaches only itself there; upgrade that member, or \
+         give it another --advertise"
+    )]
+    AdvertisesLocalAddress(SocketAddr),
 }
 
 /// Examines the seeds for as long as the member is joining. Logs the result whenever it changes, and stores it for the
@@ -230,6 +235,9 @@ async fn examine(
     Some(match answer {
         Ok(member) if member.id == shared.peer().id => {
             return may_be_balancer(seed, member.addr.ip()).then_some(Obstacle::LeadsBack);
+        }
+        Ok(member) if is_foreign(seed.ip()) && !is_foreign(member.addr.ip()) => {
+            Obstacle::AdvertisesLocalAddress(member.addr)
         }
         Ok(_) if shared.since_join_progress().is_some() => Obstacle::TransferStopped,
         Ok(_) => examine_sizes(&mut probe).await,

@@ -77,6 +77,7 @@ pub use self::stall_log::{StallClass, StallSummary};
 pub use self::warning_text::warning_text;
 pub(crate) use self::watchdog::WatchedLoop;
 pub use self::watchdog::{LoopProbe, STALLED_META};
+use crate::LIFECYCLE_LOG;
 use crate::driver::explanation::Stories;
 use crate::driver::gate::Gate;
 use crate::driver::hub::Hub;
@@ -87,11 +88,11 @@ use crate::driver::operator::{OperatorDesk, OperatorServer, is_operator_request}
 pub use crate::host::clock::{MemberClock, unix_ms};
 use crate::host::panics::Panics;
 use crate::host::random::{NoRandomBytes, random};
-use crate::host::ticks::TickSchedule;
+use crate::host::ticks::{TickSchedule, Ticks};
 use crate::host::timer::LoopTimer;
 use crate::identity::IdentityError;
 use crate::net::advertise::{Advertise, AdvertiseError};
-use crate::net::first_address::FirstAddress;
+use crate::net::agent_search::AgentSearch;
 use crate::net::own_address::{ADDRESS_GONE_CHECK_EVERY, OwnAddress};
 use crate::net::seeds::{self, ResolvedSeeds};
 use crate::net::socket::{BindError, Socket};
@@ -103,7 +104,6 @@ use crate::store::data_dir::DataDirError;
 use crate::store::recorder::{RecordError, RecordPlan, Recorder};
 use crate::trust::expiry::warn_of_expiry;
 use crate::trust::rotate::{Rotation, Trust, TrustError};
-use crate::{LIFECYCLE_LOG, NODE_LOG};
 use tidings_core::effect::Input;
 use tidings_core::member_writes::ProgramWrites;
 use tidings_core::membership::{NodeId, Peer};
@@ -225,7 +225,7 @@ enum DriverEvent {
     ResponseReceived(StreamResponse),
     Seeds(ResolvedSeeds),
     FoundBehindBalancer(SocketAddr),
-    AddressChanged(SocketAddr),
+    AddressCheckDue,
     Doubt(NodeId),
     Command(Option<DriverCommand>),
     Due,
@@ -243,7 +243,8 @@ struct Driver {
     seeds: mpsc::Receiver<ResolvedSeeds>,
     seed_list: SeedList,
     behind_balancers: mpsc::Receiver<SocketAddr>,
-    address_changes: mpsc::Receiver<SocketAddr>,
+    /// Never ticks if the address cannot change.
+    address_checks: Ticks,
     /// The members to which this one should hold an idle connection.
     neighbours: watch::Sender<Vec<Peer>>,
     /// When they are chosen next; `None` if there are to be no connections.
@@ -298,20 +299,26 @@ impl Driver {
         view.fail_over_to(plan.failover);
         let open_dir = |path| DataDirWriter::open(path, &mut config, &mut plan.trust, view.reader(), &panics);
         let (data_dir, saved) = plan.data_dir.map(open_dir).transpose()?.unzip();
-        let last = data_dir.as_ref().and_then(DataDirWriter::last_address);
+        let saved_address = data_dir.as_ref().map(DataDirWriter::saved_address).unwrap_or_default();
         let seeds_found = seeds::resolve_first(&plan.join).await;
-        let first = FirstAddress {
-            how: &plan.advertise,
-            bound: local,
-            saved: last,
+        let search = AgentSearch {
             seeds: &seeds_found.addrs,
             patience: if plan.must_join { plan.founds_after } else { Duration::ZERO },
             cluster: &config.cluster,
             trust: &plan.trust,
             clock,
         };
-        config.addr = first.choose().await?;
-        if let Some(last) = last.filter(|last| *last != config.addr) {
+        let mut own_address = None;
+        config.addr = if plan.advertise.can_change(local) {
+            let own = OwnAddress::start(plan.advertise, local, saved_address, search.seeds, &config.remembered)?;
+            let own = own_address.insert(own);
+            search.inform(own).await;
+            own.warn_if_only_local();
+            own.advertised()
+        } else {
+            plan.advertise.resolve(local)?
+        };
+        if let Some(last) = saved_address.last().filter(|last| *last != config.addr) {
             copy_check::replace_copied_id(&mut config, last, &plan.trust, clock).await?;
         }
         let tls = plan.trust.tls(tag)?;
@@ -423,12 +430,10 @@ impl Driver {
             };
             tokio::spawn(panics.clone().fatal("keeps connections to neighbours", connections.run(listener)));
         }
-        let (tell_address, address_changes) = mpsc::channel(1);
-        if plan.advertise.can_change(local) {
-            let own = OwnAddress::new(plan.advertise, local, config.addr.ip());
-            let follow = own.follow(tell_address, ticks.add(now, ADDRESS_GONE_CHECK_EVERY));
-            tokio::spawn(panics.fatal("follows the advertised address", follow));
-        }
+        let address_checks = match own_address {
+            Some(_) => ticks.add(now, ADDRESS_GONE_CHECK_EVERY),
+            None => Ticks(mpsc::channel(1).1),
+        };
         let (tell_answers, answers) = mpsc::unbounded_channel();
         let mut effects = EffectRunner::new(EffectRunnerParts {
             node,
@@ -440,6 +445,7 @@ impl Driver {
             answers: tell_answers,
             seal,
             rotation,
+            own_address,
             hosts: plan.neighbour_connections.then(HostConnects::default),
         });
         if !plan.tags.is_empty() {
@@ -463,7 +469,7 @@ impl Driver {
             seeds,
             seed_list,
             behind_balancers,
-            address_changes,
+            address_checks,
             neighbours,
             neighbours_at: plan.neighbour_connections.then_some(now),
             doubts,
@@ -522,7 +528,7 @@ impl Driver {
             Some(answer) = self.answers.recv() => DriverEvent::ResponseReceived(answer),
             Some(seeds) = self.seeds.recv() => DriverEvent::Seeds(seeds),
             Some(addr) = self.behind_balancers.recv() => DriverEvent::FoundBehindBalancer(addr),
-            Some(addr) = self.address_changes.recv() => DriverEvent::AddressChanged(addr),
+            () = self.address_checks.next() => DriverEvent::AddressCheckDue,
             Some(id) = self.doubts.recv() => DriverEvent::Doubt(id),
             command = self.commands.recv(), if has_handles => DriverEvent::Command(command),
             () = self.timer.sleep_until(due) => DriverEvent::Due,
@@ -530,7 +536,9 @@ impl Driver {
     }
 
     fn update_seeds(&mut self) {
-        self.effects.seeds(self.seed_list.for_node(self.shared.peer().addr.ip()));
+        let seeds = self.seed_list.for_node(self.shared.peer().addr.ip());
+        self.effects.update_address(|own, now| own.set_seeds(now, &seeds.addrs));
+        self.effects.seeds(seeds);
     }
 
     fn follow_join(&mut self, now: Time) {
@@ -605,9 +613,9 @@ impl Driver {
                 self.seed_list.behind_balancer = Some(addr);
                 self.update_seeds();
             }
-            DriverEvent::AddressChanged(addr) => {
-                tracing::warn!(target: NODE_LOG, "the advertised address is {addr} now; all members are told");
-                let _ = self.effects.handle_input(Input::ChangeAddress(addr));
+            DriverEvent::AddressCheckDue => {
+                let members = self.shared.reader.members();
+                self.effects.update_address(|own, now| own.follow(now, &members));
             }
             DriverEvent::Doubt(id) => drop(self.effects.handle_input(Input::Doubt(id))),
             DriverEvent::Command(Some(command)) => self.handle_commands(command),
@@ -644,7 +652,7 @@ impl Driver {
         if let Some(data_dir) = &mut self.data_dir {
             // The id is saved at once. Without the saved id, the next start would be another member. With an old
             // epoch, it would seem to be an earlier start.
-            data_dir.save_member_id(&self.shared.peer(), self.effects.node().id_salt());
+            data_dir.save_member_id(&self.shared.peer(), self.effects.node().id_salt(), self.effects.address_to_save());
             if let Some(rules) = self.effects.take_rules() {
                 data_dir.update_rules(rules);
             }

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::SharedDriverState;
 use crate::NODE_LOG;
-use crate::net::advertise::candidates;
+use crate::host::interfaces;
 use crate::net::hello_probe::{HelloProbe, HelloSize};
 use crate::net::seeds::{ResolvedSeeds, SEED_ADDRS_MAX};
 use crate::trust::rotate::Trust;
@@ -114,8 +114,7 @@ impl SeedList {
 /// Whether a seed has an address that this machine neither has nor advertises.
 pub(super) fn may_be_balancer(seed: SocketAddr, own: IpAddr) -> bool {
     // To bind the address would prove nothing: hosts with a balancer often allow that for any address.
-    let is_listed = || candidates().is_ok_and(|listed| listed.iter().any(|one| one.ip == seed.ip()));
-    seed.ip() != own && !seed.ip().is_loopback() && !is_listed()
+    seed.ip() != own && !seed.ip().is_loopback() && !interfaces::ips().contains(&seed.ip())
 }
 
 /// Asks from a new port, which is a new flow.

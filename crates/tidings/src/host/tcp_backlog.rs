@@ -3,10 +3,9 @@
 //! `/proc/net/tcp` has the same facts, but takes seconds to read on a machine with many connections.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Read as _};
-use std::time::Duration;
+use std::io;
 
-use socket2::{Socket, Type};
+use super::netlink::{dump, field};
 
 /// How a connection waits for its server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,18 +21,14 @@ pub(crate) type Backlog = BTreeMap<u64, Waiting>;
 
 const AF_INET: u8 = 2;
 const AF_INET6: u8 = 10;
-const AF_NETLINK: i32 = 16;
 const NETLINK_SOCK_DIAG: i32 = 4;
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
-const NLMSG_DONE: u16 = 3;
-const NLM_F_REQUEST_DUMP: u16 = 0x301;
 const IPPROTO_TCP: u8 = 6;
 const ESTABLISHED: u8 = 1;
 const CLOSE_WAIT: u8 = 8;
 
-/// The size of `nlmsghdr`, and that of a request with it.
-const HEADER_BYTES: usize = 16;
-const REQUEST_BYTES: u32 = 72;
+/// The size of `inet_diag_req_v2`.
+const REQUEST_BYTES: usize = 56;
 
 /// Offsets in `inet_diag_msg`.
 const STATE_AT: usize = 1;
@@ -42,26 +37,12 @@ const COOKIE_AT: usize = 44;
 const UNREAD_AT: usize = 56;
 const INODE_AT: usize = 68;
 
-/// The kernel sends no larger datagram.
-const DATAGRAM_BYTES_MAX: usize = 32 * 1024;
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-
 /// The connections that wait at these local ports. This blocks for about a millisecond.
 pub(crate) fn read(ports: &BTreeSet<u16>) -> io::Result<Backlog> {
     let mut backlog = Backlog::new();
-    if !cfg!(target_os = "linux") {
-        return Ok(backlog);
-    }
-    let mut socket = Socket::new(AF_NETLINK.into(), Type::DGRAM, Some(NETLINK_SOCK_DIAG.into()))?;
-    socket.set_read_timeout(Some(ANSWER_WITHIN))?;
-    let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
     for family in [AF_INET, AF_INET6] {
-        socket.send(&request(family, ports))?;
-        let mut is_done = false;
-        while !is_done {
-            let len = socket.read(&mut buffer)?;
-            is_done = add_connections(&buffer[..len], ports, &mut backlog).ok_or(io::ErrorKind::Unsupported)?;
-        }
+        let add = |message: &[u8]| backlog.extend(waiting_connection(message, ports));
+        dump(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, &request(family, ports), add)?;
     }
     Ok(backlog)
 }
@@ -70,32 +51,11 @@ fn request(family: u8, ports: &BTreeSet<u16>) -> Vec<u8> {
     // The kernel can select one port. Zero stands for all.
     let port = ports.first().copied().filter(|_| ports.len() == 1).unwrap_or(0);
     let states: u32 = 1 << ESTABLISHED | 1 << CLOSE_WAIT;
-    let mut bytes = REQUEST_BYTES.to_ne_bytes().to_vec();
-    bytes.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
-    bytes.extend(NLM_F_REQUEST_DUMP.to_ne_bytes());
-    bytes.resize(HEADER_BYTES, 0);
-    bytes.extend([family, IPPROTO_TCP, 0, 0]);
+    let mut bytes = vec![family, IPPROTO_TCP, 0, 0];
     bytes.extend(states.to_ne_bytes());
     bytes.extend(port.to_be_bytes());
-    bytes.resize(REQUEST_BYTES as usize, 0);
+    bytes.resize(REQUEST_BYTES, 0);
     bytes
-}
-
-/// Returns whether this datagram ends the list; `None` if it holds an error.
-fn add_connections(mut datagram: &[u8], ports: &BTreeSet<u16>, backlog: &mut Backlog) -> Option<bool> {
-    loop {
-        let len = u32::from_ne_bytes(field(datagram, 0)?) as usize;
-        let body = datagram.get(HEADER_BYTES..len)?;
-        match u16::from_ne_bytes(field(datagram, 4)?) {
-            NLMSG_DONE => return (field(body, 0)? == [0; 4]).then_some(true),
-            SOCK_DIAG_BY_FAMILY => backlog.extend(waiting_connection(body, ports)),
-            _ => return None,
-        }
-        datagram = datagram.get(len.next_multiple_of(4)..)?;
-        if datagram.is_empty() {
-            return Some(false);
-        }
-    }
 }
 
 fn waiting_connection(message: &[u8], ports: &BTreeSet<u16>) -> Option<(u64, Waiting)> {
@@ -113,17 +73,11 @@ fn waiting_connection(message: &[u8], ports: &BTreeSet<u16>) -> Option<(u64, Wai
     Some((u64::from_ne_bytes(field(message, COOKIE_AT)?), waiting))
 }
 
-fn field<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
-    bytes.get(at..)?.first_chunk().copied()
-}
-
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests {
-    use std::io::Write as _;
+    use std::io::{Read as _, Write as _};
     use std::net::{TcpListener, TcpStream};
-
-    use proptest::prelude::*;
 
     use super::*;
 
@@ -146,17 +100,5 @@ mod tests {
         // As a TCP check leaves it.
         drop(TcpStream::connect(address).unwrap());
         becomes(&[]);
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..Default::default() })]
-
-        #[test]
-        fn a_message_with_a_wrong_length_is_an_error(len in 0..200_u32, body: Vec<u8>) {
-            let ports = BTreeSet::from([0]);
-            let datagram = [&len.to_ne_bytes(), &request(AF_INET, &ports)[4..HEADER_BYTES], &body].concat();
-            let result = add_connections(&datagram, &ports, &mut Backlog::new());
-            prop_assert!(result.is_none() || (HEADER_BYTES..=datagram.len()).contains(&(len as usize)));
-        }
     }
 }

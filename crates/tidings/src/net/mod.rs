@@ -1,10 +1,9 @@
 //! The network of a live member: its one UDP port, the streams on it, and the addresses of itself and of its seeds.
 
+mod address_ranking;
 pub mod advertise;
+pub(crate) mod agent_search;
 pub(crate) mod bind_error;
-#[cfg(feature = "srv")]
-mod dns;
-pub(crate) mod first_address;
 pub(crate) mod hello_probe;
 pub(crate) mod icmp;
 #[cfg(feature = "test-cluster")]
@@ -16,5 +15,7 @@ pub(crate) mod send_rationing;
 pub(crate) mod sent_datagrams;
 pub mod socket;
 mod source_address;
+#[cfg(feature = "srv")]
+mod srv;
 pub mod streams;
 pub mod target;

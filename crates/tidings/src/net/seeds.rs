@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::target::Target;
+use super::target::{ResolvedTarget, Target};
 use crate::NODE_LOG;
 use crate::host::ticks::Ticks;
 use tidings_core::collect::CollectTree as _;
@@ -141,16 +141,21 @@ async fn resolve_all(join: &[Target], each_max: Duration) -> (ResolvedSeeds, BTr
     for target in join {
         let target = target.clone();
         under_way.spawn(async move {
-            let resolved = timeout(each_max, target.resolve()).await;
-            let resolved = resolved.unwrap_or_else(|_| Err("no answer in time".to_owned()));
-            resolved.map_err(|cause| format!("cannot resolve {target}: {cause}"))
+            let resolved = timeout(each_max, target.resolve_parts()).await;
+            match resolved.unwrap_or_else(|_| Err("no answer in time".to_owned())) {
+                Ok(mut resolved) => {
+                    resolved.failures.iter_mut().for_each(|failure| *failure = target.partial_failure(failure));
+                    resolved
+                }
+                Err(cause) => {
+                    ResolvedTarget { addrs: Vec::new(), failures: vec![format!("cannot resolve {target}: {cause}")] }
+                }
+            }
         });
     }
     while let Some(resolved) = under_way.join_next().await {
-        let addrs = resolved.unwrap_or(Ok(Vec::new())).unwrap_or_else(|failure| {
-            failures.insert(failure);
-            Vec::new()
-        });
+        let ResolvedTarget { addrs, failures: failed } = resolved.unwrap_or_default();
+        failures.extend(failed);
         are_all &= !addrs.is_empty();
         found.extend(addrs);
     }

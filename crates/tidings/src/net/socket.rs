@@ -199,6 +199,12 @@ impl Socket {
         Ok(received)
     }
 
+    /// While [`receive`](Self::receive) passes a datagram on, the address of this machine that it was sent to. `None`
+    /// unless the port is bound to all addresses.
+    pub(crate) fn asked_address(&self) -> Option<IpAddr> {
+        lock(&self.question).map(|question| question.asked.to_canonical())
+    }
+
     /// Takes the ICMP errors about gossip that [`receive`](Self::receive) has found.
     pub(crate) fn take_errors(&self) -> Vec<DatagramError> {
         std::mem::take(&mut *lock(&self.errors))

@@ -121,49 +121,54 @@ impl Target {
         }
     }
 
-    /// Resolves the target to its current addresses. The error says why there are none.
+    /// Resolves the target to its current addresses, and logs those of its parts that have none. The error says why
+    /// there are none at all.
     pub async fn resolve(&self) -> Result<Vec<SocketAddr>, String> {
-        let mut addrs = match self {
-            Self::Host(host) => look_up(host).await?,
-            Self::Service(name) => service(name).await?,
-            Self::File(path) => {
-                let file = tokio::fs::File::open(path).await.map_err(|error| error.to_string())?;
-                listed(&read_some(file).await?).await?
-            }
-            Self::Command(words) => listed(&run(words).await?).await?,
-        };
-        addrs.truncate(TARGET_ADDRS_MAX);
+        let ResolvedTarget { addrs, failures } = self.resolve_parts().await?;
+        failures.iter().for_each(|failure| tracing::warn!(target: NODE_LOG, "{}", self.partial_failure(failure)));
         Ok(addrs)
     }
+
+    pub(super) async fn resolve_parts(&self) -> Result<ResolvedTarget, String> {
+        let mut found = match self {
+            Self::Host(host) => ResolvedTarget { addrs: look_up(host).await?, failures: Vec::new() },
+            #[cfg(feature = "srv")]
+            Self::Service(name) => super::srv::resolve(name).await?,
+            #[cfg(not(feature = "srv"))]
+            Self::Service(_) => return Err("built without the feature srv".to_owned()),
+            Self::File(path) => {
+                let file = tokio::fs::File::open(path).await.map_err(|error| error.to_string())?;
+                listed(&read_some(file).await?).await
+            }
+            Self::Command(words) => listed(&run(words).await?).await,
+        };
+        found.addrs.truncate(TARGET_ADDRS_MAX);
+        Ok(found)
+    }
+
+    pub(super) fn partial_failure(&self, failure: &str) -> String {
+        format!("cannot resolve {failure}; the rest of {self} is used")
+    }
+}
+
+/// The addresses of a join target.
+#[derive(Default, Debug)]
+pub(super) struct ResolvedTarget {
+    pub(super) addrs: Vec<SocketAddr>,
+    /// Each of its lines or SRV records that gave no address, with the cause.
+    pub(super) failures: Vec<String>,
 }
 
 async fn look_up(host: &str) -> Result<Vec<SocketAddr>, String> {
     lookup_host(host).await.map(Iterator::collect).map_err(|error| error.to_string())
 }
 
-#[cfg(feature = "srv")]
-async fn service(name: &str) -> Result<Vec<SocketAddr>, String> {
-    let mut found = Vec::new();
-    for (host, port) in super::dns::services(name).await? {
-        match host.parse::<std::net::IpAddr>() {
-            Ok(ip) => found.push(SocketAddr::new(ip, port)),
-            Err(_) => found.extend(look_up(&format!("{host}:{port}")).await?),
-        }
-    }
-    Ok(found)
-}
-
-#[cfg(not(feature = "srv"))]
-async fn service(_: &str) -> Result<Vec<SocketAddr>, String> {
-    Err("built without the feature srv".to_owned())
-}
-
-/// Resolves the lines of a list. A line that is wrong causes a warning, and the others are still used.
-async fn listed(text: &str) -> Result<Vec<SocketAddr>, String> {
-    let mut found = Vec::new();
+/// Resolves the lines of a list. A line that is wrong costs only itself.
+async fn listed(text: &str) -> ResolvedTarget {
+    let mut found = ResolvedTarget::default();
     for line in text.lines() {
         let line = line.split('#').next().unwrap_or_default().trim();
-        if line.is_empty() || found.len() >= TARGET_ADDRS_MAX {
+        if line.is_empty() || found.addrs.len() >= TARGET_ADDRS_MAX {
             continue;
         }
         // Only hosts are allowed, because a list that names other lists could name itself.
@@ -173,11 +178,11 @@ async fn listed(text: &str) -> Result<Vec<SocketAddr>, String> {
             Err(error) => Err(TargetError::to_string(&error)),
         };
         match addrs {
-            Ok(addrs) => found.extend(addrs),
-            Err(cause) => tracing::warn!(target: NODE_LOG, "cannot resolve {line:?}: {cause}"),
+            Ok(addrs) => found.addrs.extend(addrs),
+            Err(cause) => found.failures.push(format!("{line:?}: {cause}")),
         }
     }
-    Ok(found)
+    found
 }
 
 /// Runs a command without a shell and returns its output.

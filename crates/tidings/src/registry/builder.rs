@@ -12,7 +12,7 @@ use crate::NODE_LOG;
 use crate::driver::join_diagnosis::JoinDiagnosis;
 use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError, WatchedLoop};
 use crate::identity::{IdentityChoice, IdentityError};
-use crate::net::advertise::{Advertise, AdvertiseError};
+use crate::net::advertise::Advertise;
 use crate::net::target::{Target, TargetError};
 use crate::store::recorder::RecordPlan;
 use crate::trust::keys::{ClusterKey, Keyring, KeyringError};
@@ -362,9 +362,9 @@ impl Builder {
         self.plan.trust.identity = self.identity.open(&self.plan.cluster).map_err(DriverStartError::from)?;
         if self.chooses_bind {
             let may_reach_out = self.plan.trust.has_secret() || self.is_insecure;
-            self.plan.bind = choose_bind(&self.plan.advertise, join, may_reach_out)?;
+            self.plan.bind = choose_bind(join, may_reach_out)?;
         }
-        self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind);
+        self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind, self.plan.trust.has_secret());
         self.plan.tuning = self.protocol.resolve()?;
         self.plan.has_named_targets = !self.join.is_empty();
         self.plan.join = validate(&self.plan, join, self.is_insecure)?;
@@ -400,10 +400,8 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
         false => Err(StartError::NotLoopback { what, addr }),
     };
     check_reach("bind", plan.bind)?;
-    match plan.advertise.resolve(plan.bind, None) {
-        // The data directory, the machine's agent or the seeds may decide at the start.
-        Err(AdvertiseError::Ambiguous { .. }) if is_open => {}
-        advertised => check_reach("advertise", advertised.map_err(DriverStartError::Advertise)?)?,
+    if plan.advertise != Advertise::Auto {
+        check_reach("advertise", plan.advertise.resolve(plan.bind).map_err(DriverStartError::Advertise)?)?;
     }
     if join.len() > JOIN_MAX {
         return Err(StartError::TooManyToJoin { count: join.len(), limit: JOIN_MAX });
@@ -670,7 +668,7 @@ mod tests {
         let silent = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
         let peers = vec![(NodeId(2), silent.local_addr().expect("it is bound"))];
         let open = || crate::store::data_dir::DataDir::open(dir.path(), NodeId(1), 1).expect("it can be used");
-        open().0.save(NodeId(1), 1, None, &peers).expect("it is written");
+        open().0.save(NodeId(1), 1, Default::default(), &peers).expect("it is written");
         let a = soon(Registry::builder(cluster(), "a").data_dir(dir.path()).start()).await.expect("it starts");
         soon(a.leave()).await.expect("it leaves");
         assert_eq!(open().1.peers, peers);

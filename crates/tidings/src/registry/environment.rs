@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use super::protocol::{ProtocolChoice, ProtocolLayer};
 use super::{
-    Advertise, AdvertiseError, Builder, ClusterKey, JoinPolicy, JoinPolicyKind, MemberOptions, ParentMember, PemFiles,
-    Plaintext, StartError, Target,
+    Builder, ClusterKey, JoinPolicy, JoinPolicyKind, MemberOptions, ParentMember, PemFiles, Plaintext, StartError,
+    Target,
 };
 use crate::NODE_LOG;
 use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, variable};
@@ -257,27 +257,12 @@ impl Variables<'_> {
 ///
 /// # Errors
 /// A seed is on another machine, and the member may not reach out. It would wait for the join in vain.
-pub(super) fn choose_bind(
-    advertise: &Advertise,
-    seeds: &[String],
-    may_reach_out: bool,
-) -> Result<SocketAddr, StartError> {
+pub(super) fn choose_bind(seeds: &[String], may_reach_out: bool) -> Result<SocketAddr, StartError> {
     let mut seeds = seeds.iter().filter_map(|seed| seed.parse::<SocketAddr>().ok());
     match seeds.find(|seed| !may_reach_out && !seed.ip().to_canonical().is_loopback()) {
         Some(addr) => Err(StartError::NotLoopback { what: "join", addr }),
-        None => Ok(default_bind(advertise, may_reach_out)),
+        None => Ok(SocketAddr::from((if may_reach_out { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::LOCALHOST }, 0))),
     }
-}
-
-/// A free port: on all addresses if the member may use them and the machine has one to advertise, else on loopback.
-fn default_bind(advertise: &Advertise, may_reach_out: bool) -> SocketAddr {
-    let all = [Ipv4Addr::UNSPECIFIED.into(), std::net::Ipv6Addr::UNSPECIFIED.into()].map(|ip| SocketAddr::new(ip, 0));
-    let fits = |bind: &SocketAddr| match advertise.resolve(*bind, None) {
-        Ok(advertised) => advertised.is_ipv4() == bind.is_ipv4(),
-        // The start reports any other error.
-        Err(error) => !matches!(error, AdvertiseError::NoneFits { .. }),
-    };
-    all.into_iter().filter(|_| may_reach_out).find(fits).unwrap_or(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), 0))
 }
 
 /// A name such as `shop-laptop-5c01e7a9`. The id of the process would not be unique: it is 1 in many containers.
@@ -430,10 +415,8 @@ mod tests {
 
     #[test]
     fn only_a_member_that_may_reach_out_binds_all_addresses() {
-        let fixed = |text: &str| text.parse::<Advertise>().expect("an address");
-        assert_eq!(default_bind(&fixed("192.0.2.1"), false).to_string(), "127.0.0.1:0");
-        assert_eq!(default_bind(&fixed("192.0.2.1"), true).to_string(), "0.0.0.0:0");
-        assert_eq!(default_bind(&fixed("2001:db8::1"), true).to_string(), "[::]:0");
+        assert_eq!(choose_bind(&[], false).unwrap().to_string(), "127.0.0.1:0");
+        assert_eq!(choose_bind(&[], true).unwrap().to_string(), "0.0.0.0:0");
     }
 
     proptest! {

@@ -93,8 +93,8 @@ impl Registry {
         let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
         let member = self.peer().addr;
         if instance.address.socket_addr().is_some_and(is_loopback) && !is_loopback(member) {
-            tracing::warn!(target: crate::NODE_LOG, "the server of {:?} listens only on loopback, at {}, so callers on \
-                other machines would call their own machine: let it listen on 0.0.0.0 or {}; if only this machine \
+            tracing::warn!(target: crate::NODE_LOG, "the server of {:?} listens only on loopback, at {}, so it gets no \
+                calls from other machines: let it listen on 0.0.0.0 or {}; if only this machine \
                 calls it, state the host of the instance yourself", instance.service, instance.address, member.ip());
         }
         self.register(instance).await

@@ -65,6 +65,7 @@ impl fmt::Display for ExclusionReason {
         match self {
             Self::Out(UnhealthyReason::Status(status)) => write!(f, "it is {status}"),
             Self::Out(UnhealthyReason::Member(state)) => write!(f, "its member is {state}"),
+            Self::Out(UnhealthyReason::Loopback) => f.write_str("it is on the loopback address of another machine"),
             Self::NotSelected(miss) => miss.fmt(f),
             Self::Ejected(cause) => write!(f, "ejected for {cause}"),
         }

@@ -376,7 +376,8 @@ impl Selector {
     pub fn select(&self, service: &Service) -> Selection {
         let of = |is_of_group: &dyn Fn(Option<&str>) -> bool| -> Vec<&ServiceInstance> {
             let wanted = |o: &&ServiceInstance| {
-                self.mismatch_except_group(o).is_none() && (o.instance.status.is_serving() || o.is_kept())
+                let may_serve = (o.instance.status.is_serving() && !o.is_out_of_reach()) || o.is_kept();
+                self.mismatch_except_group(o).is_none() && may_serve
             };
             service.all().iter().filter(|o| is_of_group(o.instance.group.as_deref())).filter(wanted).collect()
         };

@@ -38,12 +38,38 @@ pub struct SavedStart {
     pub id: NodeId,
     /// The epoch of this start. It is above every saved one, and not below the time in unix seconds.
     pub epoch: Epoch,
-    /// The address that the member advertised last before this start.
-    pub address: Option<SocketAddr>,
+    /// What the member advertised before this start.
+    pub address: SavedAddress,
     /// The members that were known before this start, with their addresses.
     pub peers: Vec<(NodeId, SocketAddr)>,
     /// The error if the id and epoch of this start could not be saved, for example on a full disk.
     pub unwritten: Option<DataDirError>,
+}
+
+/// What a member saves of its own address.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct SavedAddress {
+    /// The address that the next start prefers. 0.1.6 reads only this field.
+    #[serde(rename = "address")]
+    pub preferred: Option<SocketAddr>,
+    /// Whether a member on another machine has reached this one there. If not, it was stated, or 0.1.6 has saved it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_proven: bool,
+    /// The address that the member advertises in its place, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provisional: Option<SocketAddr>,
+}
+
+impl SavedAddress {
+    /// An address that the member has not chosen itself.
+    pub fn stated(address: SocketAddr) -> Self {
+        Self { preferred: Some(address), ..Self::default() }
+    }
+
+    /// The address that the member advertised last.
+    pub fn last(self) -> Option<SocketAddr> {
+        self.provisional.or(self.preferred)
+    }
 }
 
 /// An entry of the file with the member's own state.
@@ -51,7 +77,12 @@ pub struct SavedStart {
 #[serde(rename_all = "snake_case")]
 enum MemberFileEntry {
     /// The member itself.
-    Member { id: NodeId, epoch: Epoch, address: Option<SocketAddr> },
+    Member {
+        id: NodeId,
+        epoch: Epoch,
+        #[serde(flatten)]
+        address: SavedAddress,
+    },
     /// Another member.
     Peer { id: NodeId, address: SocketAddr },
 }
@@ -95,7 +126,7 @@ impl DataDir {
         };
         super::json_files::convert(path, now)?;
         let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster };
-        let (mut before, mut address, mut peers) = (None, None, Vec::new());
+        let (mut before, mut address, mut peers) = (None, SavedAddress::default(), Vec::new());
         for entry in dir.recover(MEMBER, now)? {
             match entry {
                 MemberFileEntry::Member { id, epoch, address: last } => (before, address) = (Some((id, epoch)), last),
@@ -124,7 +155,7 @@ impl DataDir {
         &mut self,
         id: NodeId,
         epoch: Epoch,
-        address: Option<SocketAddr>,
+        address: SavedAddress,
         peers: &[(NodeId, SocketAddr)],
     ) -> Result<(), DataDirError> {
         let before = if id == self.id { self.epoch } else { 0 };
@@ -176,6 +207,14 @@ impl DataDir {
     pub fn close(&mut self) {
         self.lock = None;
     }
+}
+
+/// The IP address that the member of a directory advertised last, if that can be read.
+pub(super) fn last_address(dir: &Path) -> Option<std::net::IpAddr> {
+    MEMBER.read(dir).ok()?.entries.into_iter().find_map(|entry| match entry {
+        MemberFileEntry::Member { address, .. } => Some(address.last()?.ip()),
+        MemberFileEntry::Peer { .. } => None,
+    })
 }
 
 /// Creates the directory and its missing parents. Only the owner can use them.
@@ -247,7 +286,10 @@ mod tests {
     fn saved() -> (tempfile::TempDir, PathBuf) {
         let dir = temporary();
         let peers = [(OTHER, address(4_001)), (NodeId(1), "[::1]:4002".parse().expect("an address"))];
-        open(&dir, FRESH, NOW).0.save(FRESH, NOW, Some(address(4_000)), &peers).expect("it can be written");
+        open(&dir, FRESH, NOW)
+            .0
+            .save(FRESH, NOW, SavedAddress::stated(address(4_000)), &peers)
+            .expect("it can be written");
         let path = dir.path().join(MEMBER.name);
         (dir, path)
     }
@@ -267,13 +309,16 @@ mod tests {
         let dir = temporary();
         let peers = vec![(OTHER, address(4_001)), (NodeId(1), "[::1]:4002".parse().unwrap())];
         let (mut first, start) = open(&dir, FRESH, NOW);
-        assert_eq!((start.address, start.peers), (None, vec![]));
-        first.save(FRESH, NOW + 70, Some(address(4_000)), &peers).unwrap();
+        assert_eq!((start.address.last(), start.peers), (None, vec![]));
+        first.save(FRESH, NOW + 70, SavedAddress::stated(address(4_000)), &peers).unwrap();
         drop(first);
         // A start that ends before the member has an address does not change the saved address.
         for epoch in [NOW + 71, NOW + 72] {
             let (_second, start) = open(&dir, FRESH, NOW);
-            assert_eq!((start.address, &start.peers, start.epoch), (Some(address(4_000)), &peers, epoch));
+            assert_eq!(
+                (start.address, &start.peers, start.epoch),
+                (SavedAddress::stated(address(4_000)), &peers, epoch)
+            );
         }
     }
 
@@ -284,7 +329,7 @@ mod tests {
         assert_eq!(fs::read_to_string(&path).unwrap(), golden);
         fs::write(&path, golden).unwrap();
         let (_dir, start) = open(&dir, OTHER, NOW);
-        assert_eq!((start.id, start.epoch, start.address), (FRESH, NOW + 1, Some(address(4_000))));
+        assert_eq!((start.id, start.epoch, start.address), (FRESH, NOW + 1, SavedAddress::stated(address(4_000))));
         assert_eq!(start.peers.len(), 2);
     }
 
@@ -338,7 +383,7 @@ mod tests {
         let (mut data, start) = open(&dir, OTHER, NOW);
         assert!(matches!(start.unwritten, Some(DataDirError::Io { doing: "write", .. })), "{:?}", start.unwritten);
         assert_eq!((start.id, start.peers.len()), (FRESH, 2));
-        assert!(matches!(data.save(FRESH, NOW, None, &[]), Err(DataDirError::Io { .. })));
+        assert!(matches!(data.save(FRESH, NOW, SavedAddress::default(), &[]), Err(DataDirError::Io { .. })));
         assert_eq!(fs::read(&path).unwrap(), before);
         assert!(matches!(DataDir::open(dir.path(), OTHER, NOW), Err(DataDirError::InUse { .. })), "it is locked");
     }

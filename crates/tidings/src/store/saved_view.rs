@@ -1,18 +1,21 @@
 //! The saved view: what a member knew of the services of other members. It is saved in the data directory, and used
 //! after a start that finds no other member. This module knows files and views, but not the node.
 
+use std::net::IpAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use super::data_dir::last_address;
 use super::data_dir::{DataDir, DataDirError};
 use super::saved_owners::{SavedOwner, SavedViewFilter, read_owners};
 use super::saved_rules::read_rules;
 use super::state_file::{mend, restrict};
 use super::view_file::{SavedMember, VIEW_FILE, ViewFileContent};
+use crate::host::interfaces;
 use tidings_core::effect::{Event, Report};
 use tidings_core::identity::AccessRules;
-use tidings_core::view::{KeepReason, View, ViewReader};
+use tidings_core::view::{KeepReason, OwnMachine, View, ViewReader};
 
 /// Limit on saved instances. Further ones are counted and logged, and saved when there is room.
 pub const SAVED_INSTANCES_MAX: usize = 65_536;
@@ -50,19 +53,20 @@ impl SavedView {
             Some(lines) => ViewFileContent::of_lines(lines),
             None => ViewFileContent::read(dir)?,
         };
-        let Some(saved) = Self::of(content, Some(read_owners(dir)?), now) else { return Ok(None) };
+        let Some(saved) = Self::of(content, Some(read_owners(dir)?), last_address(dir), now) else { return Ok(None) };
         let rules = read_rules(dir)?;
         saved.filter().into_iter().for_each(|mut filter| filter.remove(rules.access(), |_, _| false));
         Ok(Some(Self { filter: None, ..saved }))
     }
 
-    fn of(content: ViewFileContent, owners: Option<Vec<SavedOwner>>, now: u64) -> Option<Self> {
+    fn of(content: ViewFileContent, owners: Option<Vec<SavedOwner>>, own: Option<IpAddr>, now: u64) -> Option<Self> {
         let saved_at = content.saved_at.filter(|_| !content.members.is_empty())?;
         if Duration::from_secs(now.saturating_sub(saved_at)) > SAVED_AGE_MAX {
             return None;
         }
         let mut view = View::new();
         view.keep_all(KeepReason::Saved);
+        view.set_own_machine(own.map(|ip| OwnMachine::new(ip, interfaces::ips)).unwrap_or_default());
         let mut count = 0;
         for (owner, SavedMember { member, instances }) in content.members {
             view.apply(&Event::MemberUp(member));
@@ -126,7 +130,7 @@ impl DataDir {
             mend(&path, content.lost, content.used, now, || content.write_whole(self.path()));
             self.note_lost(content.lost);
         }
-        Ok(SavedView::of(content, owners, now))
+        Ok(SavedView::of(content, owners, last_address(self.path()), now))
     }
 }
 

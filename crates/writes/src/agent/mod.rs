@@ -7,6 +7,7 @@
 //! - `saving`: what goes to the data directory, and what must wait for it; `restoring`: what comes back from there
 //! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `entry_health`: what an entry takes along from agent to agent
+//! - `loopback`: the machine of an instance on loopback, and servers that listen only there
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
 
@@ -16,6 +17,7 @@ mod changing;
 mod checking;
 mod counts;
 mod entry_health;
+mod loopback;
 mod registering;
 mod restoring;
 mod saving;
@@ -27,7 +29,7 @@ mod substitutes;
 mod tests;
 mod withholding;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash as _, Hasher};
 use std::sync::Arc;
 
@@ -54,7 +56,7 @@ use tidings_core::ledger::MemberPhase;
 use tidings_core::member_writes::{MemberWrites, ProgramWrites, follow_node};
 use tidings_core::node::{Node, OWN_CHANGES_PER_SECOND};
 use tidings_core::own::{InstanceHealth, OwnInstance, OwnInstances};
-use tidings_core::records::{Instance, Key, Statement};
+use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, Statement};
 use tidings_core::time::{ClockReading, Time};
 use tidings_core::view::StopReason;
 
@@ -102,6 +104,8 @@ pub struct AgentWrites {
     answers: answers::Answers,
     standing_in: standing_in::StandingIn,
     withholding: withholding::Withholding,
+    /// The stated addresses that refuse connections, each with the reason.
+    refusing: BTreeMap<Endpoint, Arc<str>>,
     /// Whether the ledger has read the headers of other agents as that of an agent.
     has_read_headers: bool,
     /// The numbers of the pages that the node is being given.
@@ -128,6 +132,7 @@ impl AgentWrites {
             ledger: AgentLedger::start(member.ledger, statements),
             table: InstanceTable::default(),
             checking: checking::Checking::default(),
+            refusing: BTreeMap::new(),
             substitutes: substitutes::SubstituteWatch::default(),
             restoring: restoring::Restoring::default(),
             saving: saving::Saving::new(saved.is_some()),
@@ -244,6 +249,9 @@ impl AgentWrites {
     fn health(&self, own: &OwnInstance, registration: &RegisteredInstance) -> InstanceHealth {
         let mut health =
             InstanceHealth { warning_weight: registration.warning_weight, ..health_of(&registration.checks) };
+        if self.refusing.contains_key(&own.stated().address) {
+            health.checks = Some(InstanceStatus::Critical);
+        }
         let describe = |warning| (self.setup.describe_weights)(own.stated(), own.weight(), warning);
         health.marks.extend(registration.warning_weight.and_then(describe));
         if standing_in::is_entry(own) { self.entry_health(own, registration, health) } else { health }

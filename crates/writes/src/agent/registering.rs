@@ -193,6 +193,7 @@ impl AgentWrites {
         for (index, definition) in definitions.into_iter().enumerate() {
             let plan = || {
                 let mut definition = complete(definition, &self.setup.name)?;
+                self.note_machine(&mut definition.instance, ReplicaCause::Registration, rights);
                 self.check_registration(&definition.instance, rights)?;
                 let before = self.registered(&definition.instance.id).map(|(own, _)| own.stated().registered_at);
                 definition.instance.registered_at = before.unwrap_or(self.unix_ms());
@@ -212,6 +213,7 @@ impl AgentWrites {
         rights: &WriteRights,
     ) -> Result<Promise, LocalServiceError> {
         mark_as_own(&mut definition.instance, rights);
+        self.note_machine(&mut definition.instance, cause, rights);
         let mut definition = complete_with_private_keys(definition, &self.setup.name)?;
         self.check_registration(&definition.instance, rights)?;
         let mut replica = definition.instance.clone();

@@ -89,6 +89,7 @@ impl AgentWrites {
             limit: None,
             policy: node.instance_policy(),
             is_holder_only: replica.is_holder_only,
+            client: None,
         };
         self.add_saved(entry, ReplicaCause::StandIn, rights).map(drop).map_err(|error| error.to_string())
     }

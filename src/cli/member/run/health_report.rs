@@ -9,9 +9,9 @@ use tidings_agent_base::services::{LocalInstance, LocalServices};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tokio::time::{Instant, sleep};
 
-use super::reachability::ONLY_ON_LOOPBACK;
 use crate::CLI_LOG;
 use crate::LogFormat;
+use tidings_agent_base::listeners::ONLY_ON_LOOPBACK;
 use tidings_client::output::print_to_stderr;
 use tidings_client::output::table::printable;
 

@@ -18,9 +18,6 @@ use super::health_report::tell;
 use super::tree::ProcessTree;
 use crate::LogFormat;
 
-/// The beginning of the reason why a program on loopback gets no calls.
-pub(super) const ONLY_ON_LOOPBACK: &str = "your program listens only on";
-
 const EXAMINE_EVERY: Duration = Duration::from_secs(1);
 
 /// Reading `/proc` costs milliseconds on a large machine, so a program that is reached is examined less often.
@@ -110,7 +107,8 @@ impl Reachability {
         {
             return fine;
         }
-        let Some(address) = LocalAddress::resolve(&self.published()).await else { return fine };
+        let published = self.published();
+        let Some(address) = LocalAddress::resolve(&published).await else { return fine };
         let all = listeners::tcp();
         let listening = match last.take() {
             Some(last) if last.still_holds(&address, &all) => last.listening,
@@ -123,13 +121,9 @@ impl Reachability {
                 "another program had the port first, and yours does not listen yet; \
                  choose a free port, or add --check if that program is a proxy",
             ),
-            ProgramListening::Elsewhere(own) => match last.address.only_on_loopback(own) {
-                Some(at_port) if last.address.refuses(&all).await => CheckOutcome::critical(format!(
-                    "{ONLY_ON_LOOPBACK} {}, so callers are refused; let it listen on {}",
-                    in_words(&at_port),
-                    self.published()
-                )),
-                _ => {
+            ProgramListening::Elsewhere(own) => match last.address.why_only_on_loopback(&published, own, &all).await {
+                Some(why) => CheckOutcome::critical(format!("your program {why}")),
+                None => {
                     let other =
                         if last.address.reached(&all).is_empty() { "" } else { ", and another one gets the calls" };
                     CheckOutcome::warning(format!("your program listens on {}{other}", in_words(own)))

@@ -8,7 +8,7 @@ use tidings_core::records::Instance;
 use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::outages::{gone, outage_name};
 use crate::commands::situation;
-use crate::commands::troubles::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK, RemoteMembers};
+use crate::output::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 use crate::output::notices::{ClusterNotices, service_arguments};
 use crate::v2::{AddressMismatchesJson, InstanceJson, ServiceSummaryJson, ServicesJson, ViewJson};
 
@@ -104,8 +104,7 @@ pub(super) fn about_marks(report: &mut DoctorReport, view: &ViewJson) {
 }
 
 pub(super) fn about_addresses(report: &mut DoctorReport, view: &ViewJson) {
-    let remote = RemoteMembers::among(&view.members);
-    let found: Vec<String> = view.instances.iter().filter(|one| remote.has_on_loopback(one)).map(shown).collect();
+    let found: Vec<String> = view.instances.iter().filter(|one| one.is_on_remote_loopback()).map(shown).collect();
     if found.is_empty() {
         report.ok("addresses", "no instance of another machine is on loopback");
     } else {

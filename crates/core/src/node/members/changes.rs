@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::effect::{Event, GoneReason, InputError, Outbox};
+use crate::effect::{Event, GoneReason, InputError, Outbox, Warning};
 use crate::membership::roster::RosterEntry;
 use crate::membership::{Generation, MemberState, NodeId, Peer};
 use crate::node::Node;
@@ -39,6 +39,9 @@ impl Node {
         self.add_reported(now, peer, is_proven, out);
         if !is_proven {
             self.contacts.ask(peer.addr, now, &mut self.rng);
+            if self.contacts.is_own_addr(peer.addr) {
+                self.warn(now, peer.addr, Warning::ReachesItself { addr: peer.addr }, out);
+            }
         }
         let Some(entry) = self.roster.get(peer.id).filter(|entry| entry.peer.is_same_start(&peer)) else { return };
         entry.note_heard(now);

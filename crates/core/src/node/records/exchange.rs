@@ -233,12 +233,17 @@ impl Node {
     }
 
     fn read_ask(&mut self, bytes: &[u8]) -> Result<FrameRequest, InputError> {
-        decode_ask(bytes, self.config.tuning.wire_newest).map_err(|_| {
+        let ask = decode_ask(bytes, self.config.tuning.wire_newest).map_err(|_| {
             self.counters.stream_malformed += 1;
             // Its sender may take this member for an earlier start, which ran a newer release.
             let is_newer = bytes.first().is_some_and(|version| *version > self.config.tuning.wire_newest);
             if is_newer { InputError::NotAccepted("a newer wire version") } else { InputError::Malformed("question") }
-        })
+        })?;
+        // Another member may advertise an address that this machine has too. An answer would end a join with nothing.
+        if ask.asker().is_some_and(|asker| asker.is_same_start(&self.peer())) {
+            return Err(InputError::NotAccepted("a request of this member"));
+        }
+        Ok(ask)
     }
 
     fn answer(&mut self, now: Time, from: SocketAddr, ask: FrameRequest, out: &mut Outbox) -> FrameResponse {

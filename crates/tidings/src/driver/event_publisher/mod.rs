@@ -3,6 +3,7 @@
 mod lifecycle_log;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
@@ -10,16 +11,19 @@ use tokio::sync::oneshot;
 use self::lifecycle_log::LifecycleLog;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
+use crate::host::interfaces;
 use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::sources::{ImportChanges, SourceStatus};
 use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{Sizes, StopReason, View};
+use tidings_core::view::{OwnMachine, Sizes, StopReason, View};
 
 /// Collects events, and publishes them together.
 pub(super) struct EventPublisher {
     view: View,
+    /// The advertised address that the view was last told of.
+    own_ip: Option<IpAddr>,
     lifecycle: LifecycleLog,
     shared: Arc<SharedDriverState>,
     unpublished: Vec<Report>,
@@ -41,6 +45,7 @@ impl EventPublisher {
     pub(super) fn new(view: View, shared: Arc<SharedDriverState>) -> Self {
         Self {
             view,
+            own_ip: None,
             lifecycle: LifecycleLog::start(&shared),
             shared,
             unpublished: Vec::new(),
@@ -50,6 +55,13 @@ impl EventPublisher {
             members_changed: false,
             services_changed: false,
             changed_services: None,
+        }
+    }
+
+    /// Tells the view of the address that this member advertises.
+    pub(super) fn set_own_ip(&mut self, ip: IpAddr) {
+        if self.own_ip.replace(ip) != Some(ip) {
+            self.view.set_own_machine(OwnMachine::new(ip, interfaces::ips));
         }
     }
 
@@ -261,7 +273,7 @@ fn log(event: &Event, shared: &SharedDriverState) {
                 "a partition is suspected: {split}");
         }
         Event::PartitionOver => tracing::info!(target: NODE_LOG, "the suspected partition is over"),
-        Event::CutOff(true) if crate::net::own_address::is_foreign(shared.peer().addr.ip()) => {
+        Event::CutOff(true) if interfaces::is_foreign(shared.peer().addr.ip()) => {
             tracing::warn!(target: NODE_LOG, "no member answers, and this member advertises {}, which is not an \
                 address of its machine; correct --advertise, or check that UDP is forwarded from there",
                 shared.peer().addr);

@@ -35,17 +35,23 @@ impl ShardInstance {
 }
 
 /// The healthy instance that owns a key. For many keys, [`Shards`] is faster, and gives the same owners.
+/// `None` also if the owner is on the loopback address of another machine.
 pub fn owner_of<'s>(service: &'s Service, key: &[u8]) -> Option<&'s ServiceInstance> {
-    let shards = Shards::among(service.healthy().iter().map(ShardInstance::of));
+    let shards = Shards::among(possible_owners(service).map(ShardInstance::of));
     let owner = shards.assign(key)?;
     service.healthy().iter().find(|offered| InstanceRef::of(offered) == *owner)
+}
+
+/// Instances on loopback count on every machine, because all members must get the same result.
+fn possible_owners(service: &Service) -> impl Iterator<Item = &ServiceInstance> {
+    service.all().iter().filter(|one| one.is_healthy_on_its_machine())
 }
 
 impl Shards {
     /// Divides keys among the healthy instances that the selector accepts. The selector's near zones and its minimum
     /// ratio of healthy instances are ignored, because all members must get the same result.
     pub fn of(service: &Service, selector: &Selector) -> Self {
-        Self::among(service.healthy().iter().filter(|o| selector.mismatch(o).is_none()).map(ShardInstance::of))
+        Self::among(possible_owners(service).filter(|o| selector.mismatch(o).is_none()).map(ShardInstance::of))
     }
 
     pub(super) fn among(instances: impl Iterator<Item = ShardInstance>) -> Self {

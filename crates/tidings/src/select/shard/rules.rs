@@ -84,7 +84,7 @@ impl OwnershipRules {
         }
         self.note_absences(&accepted, now);
         self.end_grace_of_returned(&accepted, now);
-        self.served = accepted.into_iter().filter(|one| one.is_healthy()).cloned().collect();
+        self.served = accepted.into_iter().filter(|one| one.is_healthy_on_its_machine()).cloned().collect();
         let healthy = self.served.iter().map(ShardInstance::of);
         Ok(Shards::among(healthy.chain(self.within_grace(now).map(|absence| absence.instance.clone()))))
     }

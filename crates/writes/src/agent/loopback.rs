@@ -1,0 +1,55 @@
+//! Instances and loopback: the machine of one that is published there, and servers that listen only there.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::AgentWrites;
+use super::registering::ReplicaCause;
+use crate::rights::WriteRights;
+use tidings_core::collect::CollectTree as _;
+use tidings_core::records::{Endpoint, Instance, Key};
+use tidings_core::view::CallerMachine;
+
+/// # Loopback
+impl AgentWrites {
+    /// The stated addresses of the instances that have one of these ports.
+    pub fn addresses_with_ports(&self, ports: &BTreeSet<u16>) -> BTreeSet<Endpoint> {
+        let addresses = self.ids().filter_map(|id| Some(&self.own.get(id)?.stated().address));
+        addresses.filter(|address| ports.contains(&address.port)).cloned().collect_tree()
+    }
+
+    /// Makes the instances at these stated addresses critical, whatever their checks say, and no longer any others.
+    /// Each address has its reason.
+    pub fn set_refusing_addresses(&mut self, refusing: BTreeMap<Endpoint, Arc<str>>) {
+        let before = std::mem::replace(&mut self.refusing, refusing);
+        if before.keys().eq(self.refusing.keys()) {
+            return;
+        }
+        let has_changed = |address| before.contains_key(address) != self.refusing.contains_key(address);
+        let changed = self.ids().filter(|id| self.own.get(id).is_some_and(|own| has_changed(&own.stated().address)));
+        for id in changed.cloned().collect::<Vec<_>>() {
+            self.note_revision(Some(&id));
+            self.update_health(Some(&id));
+        }
+    }
+
+    /// Why the address of an instance refuses connections; `None` unless its server listens only on loopback.
+    pub fn refusal_at(&self, id: &Key) -> Option<&Arc<str>> {
+        self.refusing.get(&self.own.get(id)?.stated().address)
+    }
+
+    /// An instance on loopback belongs to the machine of its client, which need not be that of the agent.
+    pub(super) fn note_machine(&self, instance: &mut Instance, cause: ReplicaCause, rights: &WriteRights) {
+        let earlier = instance.meta.remove(Instance::MACHINE);
+        let machine = match rights.client {
+            _ if !instance.address.host.is_loopback() => None,
+            _ if cause == ReplicaCause::StandIn => {
+                earlier.or_else(|| (!self.own.address().is_loopback()).then(Arc::default))
+            }
+            Some(CallerMachine::Other(Some(address))) => Some(address.to_string().into()),
+            Some(_) => None,
+            None => earlier,
+        };
+        instance.meta.extend(machine.map(|machine| (Instance::MACHINE.into(), machine)));
+    }
+}
