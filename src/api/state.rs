@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use tidings::driver::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings::trust::expiry::CertificateEnd;
+use tidings_agent_base::catalog::caller::{CallerMachine, caller};
 use tidings_agent_base::catalog::changes::{ChangedServices, Changes};
 use tidings_agent_base::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
 use tidings_agent_base::catalog::index_updater::ChangeIndexUpdater;
@@ -120,8 +121,13 @@ impl HttpState {
 
     /// Where the address of the HTTP server lets most clients be expected.
     #[cfg(any(feature = "etcd", feature = "zookeeper"))]
-    pub(crate) fn usual_caller(&self) -> tidings_core::view::CallerMachine {
-        tidings_core::view::CallerMachine::of(self.addr.ip(), None)
+    pub(crate) fn usual_caller(&self) -> CallerMachine {
+        CallerMachine::of(self.addr.ip(), None)
+    }
+
+    /// Whether any service may look different to the client of this task than to the agent.
+    pub(crate) fn differs_for_caller(&self) -> bool {
+        caller() != CallerMachine::Own && self.reader.services().iter().any(|service| service.has_loopback())
     }
 
     /// What a client with this token may do; `None` if nothing.

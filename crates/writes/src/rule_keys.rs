@@ -16,7 +16,7 @@ pub const CONSUL_ORIGINAL: &str = "tidings-consul";
 pub const HOLDER_ZONE: &str = "tidings-holder-zone";
 
 /// No client may set these keys.
-pub const RULE_KEYS: [&str; 12] = [
+pub const RULE_KEYS: [&str; 11] = [
     ETCD_LEASE,
     EUREKA,
     ZOOKEEPER,
@@ -28,7 +28,6 @@ pub const RULE_KEYS: [&str; 12] = [
     HOLDER_ONLY,
     HOLDER_ZONE,
     Instance::LEASE_EXPIRED,
-    Instance::MACHINE,
 ];
 
 /// Refuses an instance whose client has set metadata that decides which write counts.
@@ -43,7 +42,7 @@ pub(crate) fn keep_rule_keys(
     published: &Instance,
     after: &mut Instance,
 ) -> Result<(), LocalServiceError> {
-    for key in RULE_KEYS {
+    for key in RULE_KEYS.into_iter().chain([Instance::MACHINE]) {
         if after.meta.remove(key).is_some_and(|value| Some(&value) != published.meta.get(key)) {
             return Err(LocalServiceError::PrivateMetadata { key });
         }

@@ -378,7 +378,9 @@ fn status_check<'a>(
         return None;
     }
     let why = match listed.member.state {
-        _ if listed.is_out_of_reach() => Cow::Owned(format!("it is {ON_REMOTE_LOOPBACK}")),
+        _ if listed.is_out_of_reach() && listed.is_healthy_on_its_machine() => {
+            Cow::Owned(format!("it is {ON_REMOTE_LOOPBACK}"))
+        }
         _ if listed.is_healthy() => Cow::Borrowed("it is registered at another agent now"),
         MemberState::Reachable => Cow::Borrowed(listed.one.instance.status.as_str()),
         state => Cow::Owned(format!("its member is {state}")),

@@ -10,6 +10,7 @@ use super::conversion::uuid;
 use super::filter::{CHECKS, ENTRIES, RequestFilter};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ServiceEntry};
+use tidings_agent_base::catalog::caller::{all_for_caller, for_caller};
 use tidings_agent_base::catalog::index::WatchedSubject;
 use tidings_agent_base::formats::consul_original::nearest_name;
 use tidings_agent_base::http::error_response::ErrorResponse;
@@ -72,7 +73,7 @@ pub(super) async fn node(
 ) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&CHECKS)?;
     let index = api.wait_for_change(WatchedSubject::All, &query).await?;
-    let (services, members) = (services_on(&api.shapes, &name), api.http.reader.members());
+    let (services, members) = (all_for_caller(services_on(&api.shapes, &name)), api.http.reader.members());
     let mut checks = Vec::new();
     if let Some((node, on)) = on_node(&api.shapes, (&services, &members), &query.scope, &name) {
         if let Some(member) = members.iter().find(|member| uuid(member.peer.id) == node.id) {
@@ -121,7 +122,7 @@ impl Serialize for ChecksInState<'_> {
                 api.shapes.member_checks(&node, member).into_iter().try_for_each(&mut write)?;
             }
         }
-        for service in api.http.within(&query.scope).services() {
+        for service in api.http.within(&query.scope).services().into_iter().map(for_caller) {
             let entries = api.shapes.entries(&service).into_iter().filter(|entry| query.meets_node_meta(&entry.node));
             entries.flat_map(ServiceEntry::into_lone_checks).try_for_each(&mut write)?;
         }

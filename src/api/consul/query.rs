@@ -102,6 +102,7 @@ impl ConsulQuery {
             WatchedSubject::Service(name) if caller() != CallerMachine::Own => {
                 api.shapes.spellings.services(name, &self.scope).iter().any(|service| service.has_loopback())
             }
+            WatchedSubject::Checks => api.http.differs_for_caller(),
             _ => false,
         };
         let subject = subject.within(&self.scope);

@@ -47,6 +47,9 @@ fn service_hash(service: &Arc<Service>) -> u64 {
         let state = one.member.state as u64 | u64::from(one.is_present) << 8 | u64::from(one.is_kept()) << 9;
         let name = xxh3_64(one.member.name.as_bytes());
         [one.instance.content_hash(), one.member.peer.id.0, name, state].hash(&mut hasher);
+        if one.instance.is_on_loopback() {
+            (one.is_out_of_reach(), one.member.peer.addr.ip()).hash(&mut hasher);
+        }
     }
     hasher.digest()
 }

@@ -145,8 +145,8 @@ pub(super) async fn rtt(State(http): State<Arc<HttpState>>) -> Result<Response, 
 
 pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result<Response, ErrorResponse> {
     let index = api.wait_for_change(WatchedSubject::Services, &query).await;
-    let services: Vec<ServiceSummaryJson> = if api.http.fallback.is_active() {
-        let services = api.http.fallback.services(&api.http.within(&query.scope)).into_iter();
+    let services: Vec<ServiceSummaryJson> = if api.http.fallback.is_active() || api.http.differs_for_caller() {
+        let services = api.http.fallback.services(&api.http.within(&query.scope)).into_iter().map(for_caller);
         services.flat_map(|service| service.parts().iter().map(summary).collect::<Vec<_>>()).collect()
     } else {
         api.summaries.within(&query.scope, summary).into_iter().map(Arc::unwrap_or_clone).collect()

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, broadcast};
 use super::pace::Pace;
 use super::report_queues::{ReportQueue, ReportQueues};
 use crate::fallback::{Fallback, FallbackChanges};
-use tidings::registry::{EventStream, Lagged, Registry};
+use tidings::registry::{EventStream, IdReader, Lagged, Registry};
 use tidings_core::effect::{Event, Report};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
@@ -33,6 +33,7 @@ type AbroadStream = broadcast::Receiver<Arc<[Arc<str>]>>;
 /// The changes of one member's view. A service also counts as changed if it changes in another region.
 pub struct Changes {
     reader: ViewReader,
+    own_id: IdReader,
     log: Mutex<(EventStream, ChangeLog)>,
     /// Locked after `log`.
     report_queues: Mutex<ReportQueues>,
@@ -81,6 +82,7 @@ impl Changes {
     pub fn start(registry: &Registry, fallback: &Fallback) -> Arc<Self> {
         let changes = Arc::new(Self {
             reader: registry.reader().scoped(LookupScope::all()),
+            own_id: registry.seam().id_reader(),
             log: Mutex::new((registry.events(), ChangeLog::default())),
             report_queues: Mutex::default(),
             subscribers: Mutex::default(),
@@ -172,8 +174,11 @@ impl Changes {
         if members.is_empty() {
             return;
         }
+        let has_own_change = members.contains(&(self.own_id)());
         for service in self.reader.services() {
-            if service.packed().any(|one| members.contains(&one.member.peer.id)) {
+            // A new address of this member decides anew which instances on loopback it reaches.
+            let may_reach_others = has_own_change && service.has_loopback();
+            if may_reach_others || service.packed().any(|one| members.contains(&one.member.peer.id)) {
                 log.note(service.name());
             }
         }

@@ -145,7 +145,7 @@ impl ServiceOutages {
 
 /// A service on the loopback of another machine gets calls there.
 fn gets_calls(service: &Service) -> bool {
-    service.packed().any(|one| one.is_healthy_on_its_machine() && one.instance.has_weight())
+    service.packed().any(|one| one.is_healthy_somewhere() && one.instance.has_weight())
 }
 
 pub fn is_draining(instance: &PackedInstance) -> bool {

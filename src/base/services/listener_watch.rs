@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 
 use super::LocalServices;
 use super::running::LocalServicesInner;
-use crate::listeners::{self, LocalAddress};
+use crate::listeners::{self, Listener, LocalAddress};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Endpoint;
 use tidings_writes::SERVICES_LOG;
@@ -17,15 +17,15 @@ use tidings_writes::SERVICES_LOG;
 /// How often the listeners are read while no registration and no level of a check changes.
 const READ_EVERY: Duration = Duration::from_secs(5);
 
-/// The same while an address refuses, so that a corrected server soon gets calls.
-const READ_WHILE_REFUSING_EVERY: Duration = Duration::from_secs(1);
+/// The same while the port of an instance has a listener on loopback, or its address refuses.
+const READ_IN_DOUBT_EVERY: Duration = Duration::from_secs(1);
 
 /// Reading them costs milliseconds on a large machine, so changes that follow closely are handled together.
 const READ_AGAIN_AFTER_MIN: Duration = Duration::from_millis(250);
 
 impl LocalServices {
-    /// From now on, an instance gets no calls while its server has its port only on loopback, and its published address
-    /// refuses connections. Only Linux shows the listeners.
+    /// From now on, an instance gets no calls if its server has its port only on loopback, for as long as its published
+    /// address refuses connections. Only Linux shows the listeners.
     #[doc(hidden)]
     pub fn watch_listeners(&self) {
         let panics = self.registry().seam().panics().clone();
@@ -35,39 +35,56 @@ impl LocalServices {
 
 async fn watch(services: Weak<LocalServicesInner>) {
     let Some(mut changes) = services.upgrade().map(|shared| shared.signals.revision.subscribe()) else { return };
-    let mut warned = BTreeSet::new();
+    let mut refusing = RefusingAddresses::default();
     while let Some(shared) = services.upgrade() {
         changes.mark_unchanged();
-        let refusing = refusing_addresses(&shared).await;
-        for why in refusing.iter().filter(|(address, _)| !warned.contains(*address)).map(|(_, why)| why) {
-            tracing::warn!(target: SERVICES_LOG, "an instance gets no calls: {why}");
-        }
-        warned = refusing.keys().cloned().collect_tree();
-        shared.with(|writes| writes.set_refusing_addresses(refusing));
+        let is_in_doubt = refusing.update(&shared).await;
+        shared.with(|writes| writes.set_refusing_addresses(refusing.0.clone()));
         drop(shared);
         sleep(READ_AGAIN_AFTER_MIN).await;
-        let pause = if warned.is_empty() { READ_EVERY } else { READ_WHILE_REFUSING_EVERY };
+        let pause = if is_in_doubt { READ_IN_DOUBT_EVERY } else { READ_EVERY };
         if let Ok(Err(_)) = timeout(pause - READ_AGAIN_AFTER_MIN, changes.changed()).await {
             return;
         }
     }
 }
 
-async fn refusing_addresses(shared: &LocalServicesInner) -> BTreeMap<Endpoint, Arc<str>> {
-    let mut refusing = BTreeMap::new();
-    if shared.with(|writes| writes.ids().next().is_none()) {
-        return refusing;
-    }
-    let tcp = tokio::task::spawn_blocking(listeners::tcp).await.unwrap_or_default();
-    let ports = tcp.iter().filter(|one| one.addr.ip().is_loopback()).map(|one| one.addr.port()).collect_tree();
-    for stated in shared.with(|writes| writes.addresses_with_ports(&ports)) {
-        let published = stated.published_at(shared.registry.peer().addr.ip()).to_string();
-        if let Some(address) = LocalAddress::resolve(&published).await
-            && let Some(why) = address.why_only_on_loopback(&published, &tcp, &tcp).await
-            && address.reached(&listeners::udp()).is_empty()
-        {
-            refusing.insert(stated, format!("its server {why}").into());
+/// The stated addresses that refuse connections, each with the reason.
+#[derive(Default)]
+struct RefusingAddresses(BTreeMap<Endpoint, Arc<str>>);
+
+impl RefusingAddresses {
+    /// Returns whether any address had to be examined.
+    async fn update(&mut self, shared: &LocalServicesInner) -> bool {
+        let mut before = std::mem::take(&mut self.0);
+        if shared.with(|writes| writes.ids().next().is_none()) {
+            return false;
         }
+        let tcp = tokio::task::spawn_blocking(listeners::tcp).await.unwrap_or_default();
+        let on_loopback = tcp.iter().filter(|one| one.addr.ip().is_loopback()).map(|one| one.addr.port());
+        let ports: BTreeSet<_> = on_loopback.chain(before.keys().map(|address| address.port)).collect_tree();
+        let examined = shared.with(|writes| writes.addresses_with_ports(&ports));
+        for (stated, id) in &examined {
+            let published = stated.published_at(shared.registry.peer().addr.ip()).to_string();
+            let earlier = before.remove(stated);
+            let Some(why) = why_refusing(&published, &tcp, earlier.clone()).await else { continue };
+            if earlier.is_none() {
+                tracing::warn!(target: SERVICES_LOG, "{id} gets no calls: {why}");
+            }
+            self.0.insert(stated.clone(), why);
+        }
+        !examined.is_empty()
     }
-    refusing
+}
+
+/// An `earlier` reason holds until the address stops refusing: the server may have ended, or the machine may have lost
+/// that address, and a check on loopback may pass for a long time yet.
+async fn why_refusing(published: &str, tcp: &[Listener], earlier: Option<Arc<str>>) -> Option<Arc<str>> {
+    let Some(address) = LocalAddress::resolve(published).await else { return earlier };
+    let why = match address.why_only_on_loopback(published, tcp, tcp).await {
+        Some(why) => format!("its server {why}").into(),
+        None if earlier.is_some() && address.refuses(tcp).await => earlier?,
+        None => return None,
+    };
+    address.reached(&listeners::udp()).is_empty().then_some(why)
 }

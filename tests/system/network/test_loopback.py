@@ -2,6 +2,7 @@
 
 import json
 import socket
+import time
 
 import pytest
 from harness import etcd
@@ -41,8 +42,9 @@ def hosts(network):
 
 
 def register(client, agent, host):
-    body = {"Name": "web", "ID": f"web-{len(host)}", "Address": host, "Port": 8080}
-    assert Endpoint("agent", agent, namespace=client.namespace).ask("PUT", "/v1/agent/service/register", body).status == 200
+    body = {"Name": "web", "ID": f"web-{host}", "Address": host, "Port": 8080}
+    at = Endpoint("agent", agent, namespace=client.namespace)
+    assert at.ask("PUT", "/v1/agent/service/register", body).status == 200
 
 
 def nodes(at):
@@ -67,6 +69,9 @@ def answers(client, agent):
     at = Endpoint("agent", agent, namespace=client.namespace)
     found = {name: at.ask("GET", path).text for name, path in PATHS.items()}
     found["view"] = [one for one in at.ask("GET", "/v2/view").body["instances"] if one["gets_calls"]]
+    failing = {one["ServiceID"] for one in at.ask("GET", "/v1/health/state/critical").body}
+    found["consul-checks"] = [host for host in (REAL, LOCAL) if f"web-{host}" not in failing]
+    found["v2-services"] = [REAL, LOCAL][: at.ask("GET", "/v2/services").body["services"][0]["called"]]
     found["dns"] = client.dns("web", agent)
     found["etcd"] = etcd.read(at, "/etcd/web/").keys
     found["zookeeper"] = nodes(at)
@@ -107,10 +112,9 @@ def test_an_instance_on_loopback_belongs_to_the_machine_of_the_client_that_regis
     register(c, A, LOCAL)
     register(c, A, REAL)
     until("b has both", lambda: len(json.loads(b.http("/v1/health/service/web"))) == 2)
-    for agent in (A, B):
-        given, everywhere = interfaces_with_loopback(c, agent)
-        assert given == everywhere - SHARED
-    assert interfaces_with_loopback(a, "127.0.0.1")[0] == set()
+    given, everywhere = interfaces_with_loopback(c, A)
+    assert given == everywhere - SHARED
+    assert interfaces_with_loopback(a, "127.0.0.1")[0] == interfaces_with_loopback(c, B)[0] == set()
 
 
 def test_a_server_that_listens_only_on_loopback_gets_no_calls_until_it_is_corrected(network):
@@ -119,12 +123,15 @@ def test_a_server_that_listens_only_on_loopback_gets_no_calls_until_it_is_correc
         server, beside_udp = socket.create_server(("127.0.0.1", 8080)), socket.create_server(("127.0.0.1", 8081))
         udp = socket.socket(type=socket.SOCK_DGRAM)
     udp.bind(("0.0.0.0", 8081))
-    services = ["name=web,addr=:8080,check=tcp:127.0.0.1:8080", "name=udp,addr=:8081", "name=placeholder,addr=:8082"]
+    web = "name=web,addr=:8080,check=tcp:127.0.0.1:8080 interval=1m"
+    services = [web, "name=udp,addr=:8081", "name=placeholder,addr=:8082"]
     a.start("a", *(word for service in services for word in ("--service", service))).wait_until_ready()
     a.agent.wait_for_line(f"listens only on 127.0.0.1:8080, so callers are refused; let it listen on {A}:8080")
     until("its check passes", lambda: "passing" in a.http("/v1/agent/checks"))
     assert [a.passing(name) for name in ("web", "udp", "placeholder")] == [[], [A], [A]]
     assert "listens only on 127.0.0.1:8080" in a.cli("explain", "web")
     server.close()
+    time.sleep(2.5)
+    assert a.passing("web") == [], "its check has not noticed the end of the server yet"
     with inside(a.namespace), socket.create_server(("0.0.0.0", 8080)), beside_udp, udp:
         until("it gets calls", lambda: a.passing("web") == [A])

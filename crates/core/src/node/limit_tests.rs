@@ -34,12 +34,16 @@ struct NodeUnderTest {
 
 impl NodeUnderTest {
     fn new() -> Self {
+        Self::with_id(NodeId(1))
+    }
+
+    fn with_id(id: NodeId) -> Self {
         let config = Config {
             cluster: Arc::from("c"),
             name: Arc::from("pressed"),
             zone: Arc::from(""),
             addr: addr(1),
-            id: NodeId(1),
+            id,
             epoch: 1,
             nonce: 11,
             seed: 42,
@@ -400,7 +404,8 @@ proptest::proptest! {
         keep: proptest::sample::Index,
     ) {
         let mut pressed = NodeUnderTest::with_member();
-        let mut asker = NodeUnderTest::with_member();
+        let mut asker = NodeUnderTest::with_id(NodeId(7));
+        asker.rumors(&[member(NEIGHBOUR, false)]);
         asker.node.pull_from(asker.now, NEIGHBOUR, &mut asker.out);
         let question = asker.out.requests.pop().expect("a pull is a question").bytes;
         for bytes in [question.clone(), damage(question.to_vec(), &changes, keep).into(), junk.clone().into()] {

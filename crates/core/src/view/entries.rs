@@ -191,7 +191,7 @@ impl ServiceEntries {
             let mut offered = entry.and_then(|entry| {
                 let member = owners.member_for(place.1, &entry.instance)?;
                 let mut offered = PackedEntry::new(entry.instance, member, entry.is_present);
-                offered.is_out_of_reach = !owners.own_machine.reaches(&offered);
+                owners.own_machine.judge(&mut offered);
                 Some(offered)
             });
             let its_part = offered.as_ref().map(|offered| self.part_for(&offered.instance));

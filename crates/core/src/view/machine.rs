@@ -44,25 +44,42 @@ impl OwnMachine {
         Self([advertised].into_iter().chain(others).collect())
     }
 
-    pub(super) fn reaches(&self, one: &PackedEntry) -> bool {
-        let Some((advertised, machine)) = self.0.first().zip(loopback_machine(one)) else { return true };
-        machine.is_loopback() || self.0.contains(&machine) || (machine == UNKNOWN && advertised.is_loopback())
+    /// Decides whether callers on this machine reach an instance.
+    pub(super) fn judge(&self, one: &mut PackedEntry) {
+        let Some(advertised) = self.0.first().filter(|_| one.instance.is_on_loopback()) else { return };
+        let is_own = |machine: IpAddr| machine.is_loopback() || self.0.contains(&machine);
+        one.is_held_elsewhere = !is_own(one.member.peer.addr.ip().to_canonical());
+        let machine = machine_of(one);
+        one.is_out_of_reach = !(is_own(machine) || (machine == UNKNOWN && advertised.is_loopback()));
     }
 }
 
 /// The machine of an import, and that of an entry whose agent is gone.
 const UNKNOWN: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
-/// The machine of an instance; `None` unless the instance is on loopback.
-fn loopback_machine(one: &PackedEntry) -> Option<IpAddr> {
-    if !one.instance.is_on_loopback() {
-        return None;
+/// The machine of an instance on loopback.
+fn machine_of(one: &PackedEntry) -> IpAddr {
+    stated_machine(one).unwrap_or_else(|| one.member.peer.addr.ip().to_canonical())
+}
+
+fn stated_machine(one: &PackedEntry) -> Option<IpAddr> {
+    let instance = one.instance.may_contain(Instance::MACHINE).then(|| one.instance.unpack())?;
+    Some(instance.meta.get(Instance::MACHINE)?.parse().unwrap_or(UNKNOWN))
+}
+
+/// The address of the clients that reach an instance; `None` unless it is on loopback. The address of a client that has
+/// registered one counts only on the machine of its agent: every host has a container at 172.17.0.2.
+fn client_address(one: &PackedEntry) -> Option<IpAddr> {
+    let is_ambiguous = || one.is_held_elsewhere && stated_machine(one).is_some();
+    one.instance.is_on_loopback().then(|| if is_ambiguous() { UNKNOWN } else { machine_of(one) })
+}
+
+impl PackedEntry {
+    /// Whether the instance is healthy for the callers on any machine.
+    #[doc(hidden)]
+    pub fn is_healthy_somewhere(&self) -> bool {
+        self.is_healthy_on_its_machine() && !(self.is_out_of_reach && machine_of(self) == UNKNOWN)
     }
-    let instance = one.instance.may_contain(Instance::MACHINE).then(|| one.instance.unpack());
-    Some(match instance.as_ref().and_then(|instance| instance.meta.get(Instance::MACHINE)) {
-        Some(stated) => stated.parse().unwrap_or(UNKNOWN),
-        None => one.member.peer.addr.ip().to_canonical(),
-    })
 }
 
 /// What a snapshot with instances on loopback keeps for callers on other machines.
@@ -83,7 +100,7 @@ impl Service {
             return Arc::clone(self);
         }
         let outside = self.seen_from_outside().get_or_init(|| {
-            let machines = self.packed().filter_map(loopback_machine).collect();
+            let machines = self.packed().filter_map(client_address).collect();
             Box::new(SeenFromOutside { machines, service: self.judged_for(None) })
         });
         match address.filter(|address| outside.machines.contains(address)) {
@@ -100,7 +117,7 @@ impl Service {
         }
         let mut packed = Lists::default();
         for mut one in self.packed().cloned() {
-            one.is_out_of_reach = loopback_machine(&one).is_some_and(|machine| Some(machine) != caller);
+            one.is_out_of_reach = client_address(&one).is_some_and(|machine| Some(machine) != caller);
             one.set_kept(self.kept().is_some());
             packed.put(one);
         }
@@ -177,7 +194,8 @@ mod tests {
         let of = |client| called(&view, CallerMachine::of(ip(client), Some(ip("10.0.0.1"))));
         assert_eq!(of("10.0.0.7"), ["all"]);
         assert_eq!(of("10.0.0.2"), ["all", "second"]);
-        assert_eq!(of("::ffff:10.0.0.9"), ["all", "client"]);
+        assert_eq!(of("10.0.0.9"), ["all"]);
+        assert_eq!(called(&view_at("10.0.0.2"), CallerMachine::of(ip("::ffff:10.0.0.9"), None)), ["all", "client"]);
         assert_eq!([of("10.0.0.1"), of("::1")], [["all", "first", "local"]; 2]);
     }
 

@@ -19,11 +19,13 @@ pub struct PackedEntry {
     pub is_present: bool,
     is_kept: bool,
     pub(super) is_out_of_reach: bool,
+    /// Whether the instance is on loopback, and its member on another machine than that of the view.
+    pub(super) is_held_elsewhere: bool,
 }
 
 impl PackedEntry {
     pub(super) const fn new(instance: PackedInstance, member: Arc<Member>, is_present: bool) -> Self {
-        Self { instance, member, is_present, is_kept: false, is_out_of_reach: false }
+        Self { instance, member, is_present, is_kept: false, is_out_of_reach: false, is_held_elsewhere: false }
     }
 
     /// Decodes the instance, anew at each call.

@@ -26,7 +26,7 @@ impl AddressHints {
     /// Whether nothing but the ranking of interfaces speaks for an address.
     pub(super) fn is_guess(&self, one: &LocalAddress) -> bool {
         let leads_to_members = one.leads_to_members && one.reach != InterfaceReach::OwnGuests;
-        !leads_to_members && ![self.inherited, self.agent].contains(&Some(one.ip))
+        !leads_to_members && ![self.joined, self.inherited, self.agent].contains(&Some(one.ip))
     }
 }
 

@@ -12,10 +12,12 @@ use tidings_core::view::CallerMachine;
 
 /// # Loopback
 impl AgentWrites {
-    /// The stated addresses of the instances that have one of these ports.
-    pub fn addresses_with_ports(&self, ports: &BTreeSet<u16>) -> BTreeSet<Endpoint> {
-        let addresses = self.ids().filter_map(|id| Some(&self.own.get(id)?.stated().address));
-        addresses.filter(|address| ports.contains(&address.port)).cloned().collect_tree()
+    /// The stated addresses that have one of these ports, each with the id of one of its instances.
+    pub fn addresses_with_ports(&self, ports: &BTreeSet<u16>) -> BTreeMap<Endpoint, Key> {
+        let all = self.ids().filter_map(|id| Some(self.own.get(id)?.stated()));
+        all.filter(|one| ports.contains(&one.address.port))
+            .map(|one| (one.address.clone(), one.id.clone()))
+            .collect_tree()
     }
 
     /// Makes the instances at these stated addresses critical, whatever their checks say, and no longer any others.

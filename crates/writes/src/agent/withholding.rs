@@ -51,7 +51,8 @@ impl AgentWrites {
     pub fn register_withheld(&mut self, id: &Key, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
         let entry = self.withholding.entries.get(id).ok_or_else(|| LocalServiceError::unknown(id))?;
         entry.instance.iter().try_for_each(|instance| self.check_token(instance, rights))?;
-        let promise = self.add_saved(entry.clone(), ReplicaCause::Registration, rights)?;
+        let promise =
+            self.add_saved(entry.clone(), ReplicaCause::Registration, &WriteRights { client: None, ..rights.clone() })?;
         Ok(self.answer_after_save(promise))
     }
 

@@ -209,8 +209,10 @@ impl OwnAddress {
     }
 
     fn note_join(&mut self, now: Time, at: IpAddr) {
+        let choices = self.how.choices(&self.listed, self.bound.ip());
+        // All backends of a balancer may have its address, on an interface that leads nowhere.
         let is_stable =
-            self.how.choices(&self.listed, self.bound.ip()).iter().any(|one| one.ip == at && !one.is_temporary);
+            choices.iter().any(|one| one.ip == at && !one.is_temporary && one.reach != InterfaceReach::Nowhere);
         // A further address in the same subnet reaches no more machines, and may be a virtual one that moves on.
         if !is_stable || self.present().is_some_and(|one| one.has_in_subnet(at) && !one.is_temporary) {
             return;

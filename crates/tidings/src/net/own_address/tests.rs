@@ -78,6 +78,7 @@ fn a_guess_gives_way_to_the_address_at_which_another_machine_joins() {
     let mut own = OwnAddress::on(machine(&[PRIVATE, PUBLIC, "10.0.0.200"]), SavedAddress::default());
     assert_eq!(own.gets(DatagramKind::Hello, "10.0.0.2", "10.0.0.200"), PRIVATE);
     assert_eq!(own.gets(DatagramKind::Hello, "203.0.113.1", PUBLIC), PUBLIC);
+    assert_eq!(own.gets(DatagramKind::Hello, "10.0.0.2", PRIVATE), PUBLIC, "the first one has time for its proof");
 }
 
 #[test]
