@@ -127,7 +127,7 @@ def manifests(network: Network, node_ip: str, pod_ip: str) -> None:
     node = start_from_manifest(Host(network, node_ip), "daemonset.yaml")
     pod = Host(network, pod_ip)
     with inside(pod.namespace):
-        command = [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "8080"]
+        command = [sys.executable, "-m", "http.server", "--bind", "::", "8080"]
         network.enter_context(Process(command, network.dir / "web.log", cwd=network.dir))
     start_from_manifest(pod, "sidecar.yaml")
     wait_for_web([node, pod], [pod])
