@@ -88,7 +88,7 @@ const APIS: &[Api] = &[
         paths: &["/envoy."],
         style: Style::Grpc,
         switch: Some(Switch { name: "xds", is_on: |apis| apis.xds, closes_reads: true }),
-        routes: if_built!("xds", |_| xds::router(xds::XdsClients::All)),
+        routes: if_built!("xds", |_| xds::router(xds::TokenSource("a token of --http-tokens"))),
     },
 ];
 

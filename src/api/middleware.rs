@@ -11,12 +11,14 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use super::state::HttpState;
-use super::write_routes::{checks_limited_tokens, run_write};
+use super::write_routes::{check_user, checks_limited_tokens, run_write};
 use super::{Api, Style, ui};
 use tidings_agent_base::connections::ClientOrigin;
-use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::auth::{TokenAccess, TokenScope};
 use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::local_user::LocalUser;
 use tidings_agent_base::http::query::{QueryError, QueryString};
+use tidings_agent_base::http::token_end::{TOKEN_ENDED, TokenEnd};
 use tidings_agent_base::services::requester::Requester;
 
 /// A port with its APIs.
@@ -45,8 +47,8 @@ pub(super) async fn authorize_and_count(
     let route = request.extensions().get::<MatchedPath>().cloned();
     let is_head = request.method() == Method::HEAD;
     let mut response = match authorize(&port, api, &request, query) {
-        Ok(Some(client)) if !request.method().is_safe() => run_write(&port.http.registry, client, request, next).await,
-        Ok(_) => next.run(request).await,
+        Ok(Some(admitted)) => admitted.run(&port.http, request, next).await,
+        Ok(None) => next.run(request).await,
         Err(refusal) => refusal.into_response(),
     };
     let status = response.status();
@@ -76,6 +78,31 @@ pub(super) async fn authorize_and_count(
         return status.into_response();
     }
     response
+}
+
+/// The client of a request that is allowed.
+enum Admitted {
+    User(LocalUser),
+    Token(Requester, TokenEnd),
+}
+
+impl Admitted {
+    /// Runs the handler. Its wait for a change and its stream end with the token, but a write that has begun does not.
+    async fn run(self, http: &HttpState, request: Request, next: Next) -> Response {
+        let is_read = request.method().is_safe();
+        let answer = async |client| {
+            if is_read { next.run(request).await } else { run_write(&http.registry, client, request, next).await }
+        };
+        let (client, end) = match self {
+            Self::User(user) => return user.scope(answer(Requester::default())).await,
+            Self::Token(client, end) => (client, end),
+        };
+        tokio::select! {
+            biased;
+            response = end.clone().scope(answer(client)) => response,
+            () = end.wait(), if is_read => ErrorResponse::new(StatusCode::UNAUTHORIZED, TOKEN_ENDED).into_response(),
+        }
+    }
 }
 
 /// The label of a route in metrics. It does not show whether a parameter may contain slashes.
@@ -127,7 +154,7 @@ fn authorize(
     api: Option<&Api>,
     request: &Request,
     query: Result<QueryString, QueryError>,
-) -> Result<Option<Requester>, ErrorResponse> {
+) -> Result<Option<Admitted>, ErrorResponse> {
     let (http, path) = (&port.http, request.uri().path());
     if is_probe(http, path) {
         return Ok(None);
@@ -146,25 +173,27 @@ fn authorize(
     if token.is_none() || tokens.is_none() {
         refuse_foreign_pages(port.addr, request)?;
     }
-    let Some(tokens) = tokens else { return Ok(Some(Requester::default())) };
+    let needed = required_scope(request.method(), path);
+    let Some(tokens) = tokens else { return admit_user(request, needed).map(Some) };
     // The web page is served without a token, because the page itself asks its user for one.
     if is_read && ui::is_page(path) {
         return Ok(None);
     }
     let is_export = api.is_some_and(|api| api.style == Style::Peer);
-    if tokens.is_for_export(token) && tokens.scope(token).is_none() {
+    let access = tokens.access(token);
+    let admit = |access: TokenAccess| {
+        let end = http.config.token_end(token, &access);
+        Ok(Some(Admitted::Token(access.requester, end)))
+    };
+    if access.scope.is_none() && tokens.is_for_export(token) {
         return match is_export {
-            true => Ok(None),
+            true => admit(access),
             false => Err(ErrorResponse::new(StatusCode::FORBIDDEN, "this token opens only the export")),
         };
     }
-    let needed = required_scope(request.method(), path);
-    let access = http.access_of(token);
     match access.scope {
-        Some(scope) if scope >= needed => Ok(Some(access.requester)),
-        _ if access.scope_for_instances() >= Some(needed) && checks_limited_tokens(request) => {
-            Ok(Some(access.requester))
-        }
+        Some(scope) if scope >= needed => admit(access),
+        _ if access.scope_for_instances() >= Some(needed) && checks_limited_tokens(request) => admit(access),
         Some(scope) => {
             let scope = if access.requester.is_limited() { "register" } else { scope.as_str() };
             let text = format!("this needs a token with the scope {needed}; yours has {scope}");
@@ -179,6 +208,16 @@ fn authorize(
         }
         None => Err(ErrorResponse::new(StatusCode::UNAUTHORIZED, "this token is not known here")),
     }
+}
+
+/// Decides about a request to an agent without tokens.
+fn admit_user(request: &Request, needed: TokenScope) -> Result<Admitted, ErrorResponse> {
+    let origin = request.extensions().get::<ClientOrigin>();
+    let user = origin.map_or(LocalUser::Unnamed, |origin| LocalUser::of(origin, request.headers()));
+    if needed == TokenScope::Write {
+        check_user(user, request)?;
+    }
+    Ok(Admitted::User(user))
 }
 
 /// Whether a path is for probes, which have no token. etcd answers its two without one too.

@@ -34,7 +34,7 @@ pub(super) fn is_xds(request: &Request) -> bool {
 fn router(http: Arc<HttpState>) -> Router {
     let router = v2::lookup_router(&http);
     #[cfg(feature = "xds")]
-    let router = router.merge(super::xds::router(super::xds::XdsClients::WithToken));
+    let router = router.merge(super::xds::router(super::xds::TokenSource("the value of TIDINGS_INSTANCE_TOKEN")));
     let not_served = async || {
         let served = "/v2/services, /v2/instances, /v2/registrations, /v2/handlers, /v2/answers and xDS";
         ErrorResponse::not_found(format!("this port serves only {served}; --http opens the rest"))

@@ -24,6 +24,7 @@ use tokio::time::timeout;
 
 use crate::state::HttpState;
 use tidings::driver::operator::OperatorDesk;
+use tidings::host::socket_owner::names_owners;
 pub use tidings_agent_base::connections::CONNECTIONS_MAX;
 use tidings_agent_base::connections::ClientOrigin;
 use tidings_agent_base::http::auth::Tokens;
@@ -111,6 +112,7 @@ impl HttpServer {
             let warn = Arc::clone(certificate).warn_of_expiry();
             handle.spawn(panics.clone().contained("warns of the certificate's end", warn));
         }
+        let names_users = names_owners(addr.port());
         let routes = PortProtocol::Http(crate::router(&http));
         let served = [
             local.map(|local| (vec![local], routes.clone(), local_addr)),
@@ -124,7 +126,7 @@ impl HttpServer {
                 transport: http.transport(),
                 protocol,
                 certificate: certificate.clone().filter(|_| local_port.is_none()),
-                origin: ClientOrigin { local_port, ..ClientOrigin::default() },
+                origin: ClientOrigin { local_port, names_users, ..ClientOrigin::default() },
             };
             for listener in listeners {
                 let accepting = handler.clone().accept(listener, Arc::clone(&closed_by_all));
@@ -172,7 +174,7 @@ impl HttpServer {
         format!("{}://{}", if self.certificate.is_some() { "https" } else { "http" }, self.addr)
     }
 
-    /// Replaces the accepted tokens for all later requests. Responses and streams in progress continue.
+    /// Replaces the accepted tokens for all later requests. The streams of a token that loses a right end.
     pub fn set_tokens(&self, tokens: Tokens) {
         self.desk.require_tokens(tokens.rule());
         self.rules.set_tokens(tokens);

@@ -7,6 +7,8 @@ use axum::response::Response;
 
 use tidings::Registry;
 use tidings::driver::operator::NotedChange;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::local_user::LocalUser;
 use tidings_agent_base::services::requester::Requester;
 
 /// The routes that write only through [`tidings_agent_base::services`], which checks and notes each change. The
@@ -47,6 +49,26 @@ const MESSAGING_ROUTES: [&str; 6] = [
 /// The routes of instances below `/eureka` and `/eureka/{parameters}`.
 const EUREKA_ROUTES: [&str; 4] =
     ["/apps/{app}", "/apps/{app}/{id}", "/apps/{app}/{id}/status", "/apps/{app}/{id}/metadata"];
+
+/// The routes of instances that change all those of the agent.
+const AGENT_MAINTENANCE_ROUTES: [&str; 2] = ["/v2/maintenance", "/v1/agent/maintenance"];
+
+/// The further routes that every user may write at an agent without tokens. They reach no further than a registration.
+const OPEN_ROUTES: [&str; 5] =
+    ["/v2/tags", "/v2/measure", "/v2/withheld/register", "/v2/withheld/discard", "/v1/agent/reload"];
+
+/// At an agent without tokens, refuses a request with the scope `write` unless its user may make it.
+pub(super) fn check_user(user: LocalUser, request: &Request) -> Result<(), ErrorResponse> {
+    let Some(route) = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str) else { return Ok(()) };
+    let is_open = checks_limited_tokens(request) || OPEN_ROUTES.contains(&route) || route.starts_with("/v1/kv/");
+    if is_open && !AGENT_MAINTENANCE_ROUTES.contains(&route) {
+        Ok(())
+    } else if route.starts_with("/v2/keys") && !request.method().is_safe() {
+        user.require_named_operator("a change of the cluster keys")
+    } else {
+        user.require_operator("this request").map(drop)
+    }
+}
 
 /// Whether the route checks by itself what a token for single services may do.
 pub(super) fn checks_limited_tokens(request: &Request) -> bool {

@@ -87,6 +87,10 @@ fn connection_limits(limit: u64) -> (u64, u64) {
 pub struct ClientOrigin {
     pub is_loopback: bool,
     pub machine: CallerMachine,
+    /// The addresses of the client and of the server.
+    pub ends: Option<[SocketAddr; 2]>,
+    /// Whether the system names the user that owns a connection.
+    pub names_users: bool,
     /// Whether the client has presented a valid certificate.
     pub has_certificate: bool,
     /// The server's second address, if the client has connected to that. It is on loopback, and has no TLS.

@@ -308,7 +308,8 @@ async fn targets_and_redirections_lead_where_they_lead_in_consul() {
     let app = axum::Router::new().fallback(async |request: axum::extract::Request| {
         let status = if request.uri().query().is_some() { StatusCode::FOUND } else { StatusCode::OK };
         let location = request.uri().query().unwrap_or_default().to_owned();
-        let credentials = request.headers().get("authorization").map(|value| value.to_str().expect("it is text"));
+        let credentials = request.headers().get("authorization").map(|value| value == "Basic dXNlcjpwQHNz");
+        let credentials = credentials.map(|is_right| if is_right { "user" } else { "stranger" });
         let said = format!("{} {} {}", request.method(), request.uri(), credentials.unwrap_or("anonymous"));
         (status, [("location", location)], said)
     });
@@ -321,7 +322,7 @@ async fn targets_and_redirections_lead_where_they_lead_in_consul() {
         (format!("http://:{port}/a b"), "PUT /a%20b anonymous"),
         (format!("http://:{port}/a/b?ok/"), "GET /a/ok/ anonymous"),
         (format!("http://:{port}/a/b?../ok"), "GET /ok anonymous"),
-        (format!("{user}/a?./ok"), "GET /ok Basic dXNlcjpwQHNz"),
+        (format!("{user}/a?./ok"), "GET /ok user"),
         (format!("{user}/a?//localhost:{port}/ok"), "GET /ok anonymous"),
     ] {
         let check = first_result(&services, json!({ "http": url, "method": "PUT", "interval": "20ms" })).await;

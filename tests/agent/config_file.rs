@@ -158,7 +158,7 @@ fn a_region_is_overridden_with_all_its_gateways() {
 }
 
 #[test]
-fn every_empty_or_blank_variable_is_not_set() {
+fn an_empty_or_blank_variable_is_not_set_and_that_of_a_protection_is_refused() {
     let (_, help, _) = output(&mut tidings(&["node", "--help"]));
     let names = help.split("[env: ").skip(1).filter_map(|rest| rest.split('=').next()).chain(["TIDINGS_KEY"]);
     for blank in ["", " \n"] {
@@ -167,7 +167,7 @@ fn every_empty_or_blank_variable_is_not_set() {
         assert_eq!(shown("zone = 'z'", &variables, &[]), shown("zone = 'z'", &[], &[]));
         let mut check = tidings(&["config", "check", "--config", "/dev/null"]);
         let (code, _, error) = output(check.envs(variables));
-        assert_eq!((code, error.lines().count(), error.matches("so it protects nothing").count()), (Some(0), 7, 7));
+        assert!(code == Some(2) && error.contains("TIDINGS_KEY_FILE is empty, so it protects nothing"), "{error}");
     }
 }
 

@@ -40,12 +40,12 @@ fn keys_are_not_used_or_removed_while_a_member_has_not_confirmed() {
 }
 
 #[test]
-fn the_log_warns_of_a_write_token_with_services_and_names_it_behind_a_change_of_keys() {
+fn the_log_warns_of_a_word_after_a_write_token_and_names_it_behind_a_change_of_keys() {
     const TOKEN: &str = "the-secret-of-anna";
     let [old, new] = [1, 2].map(|byte| ClusterKey::new([byte; 32]));
     let [mut keys, mut tokens] = [(); 2].map(|()| tempfile::NamedTempFile::new().expect("a temporary file"));
     writeln!(keys, "{}\n{}", *old.secret_text(), *new.secret_text()).expect("it is written");
-    write!(tokens, "\u{feff}{TOKEN} write services=web name=anna\r\n").expect("it is written");
+    write!(tokens, "\u{feff}{TOKEN} write web name=anna\r\n").expect("it is written");
     let mut command = node("a", &["--http", ANY_PORT, "--log-level", "info"]);
     command.arg("--key-file").arg(keys.path()).arg("--http-tokens").arg(tokens.path());
     let log = tempfile::NamedTempFile::new().expect("a temporary file");

@@ -334,7 +334,7 @@ fn a_sighup_reads_the_tokens_again_and_wrong_ones_change_nothing() {
     let timeout = shown["settings"].as_array().expect("a list").iter().find(|one| one["key"] == "drain_timeout");
     assert_eq!(timeout.expect("it is there")["value"], "1s");
 
-    write(&tokens, "short write\n");
+    write(&tokens, &format!("{NEW} write\nshort write\n"));
     node.signal("HUP");
     let error = node.until("error", |_| true);
     assert!(error["reason"].as_str().is_some_and(|reason| reason.contains("nothing changed")), "{error}");
@@ -344,7 +344,7 @@ fn a_sighup_reads_the_tokens_again_and_wrong_ones_change_nothing() {
     assert_eq!(node.until("reloaded", |_| true)["changed"], serde_json::json!([]));
 
     let consul_reload = |token: &str| ask(&http, "PUT", "/v1/agent/reload", token, &Value::Null).0;
-    write(&tokens, "short write\n");
+    write(&tokens, &format!("{NEW} write\nshort write\n"));
     assert_eq!((consul_reload(""), consul_reload(NEW)), (401, 500));
     write(&tokens, &format!("{OLD} write\n"));
     assert_eq!((consul_reload(NEW), status(OLD)), (200, 200));

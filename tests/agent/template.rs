@@ -264,7 +264,7 @@ fn the_shipped_templates_can_be_rendered() {
     assert_has(&shipped(&http, "nginx.conf.j2"), &nginx);
     assert_has(&shipped(&http, "haproxy.cfg.j2"), &["    server w1 127.0.0.1:80 weight 5 check inter 1s\n"]);
     assert_has(&shipped(&http, "Caddyfile.j2"), &["reverse_proxy 127.0.0.1:80 {\n"]);
-    assert_has(&shipped(&http, "hosts.j2"), &["127.0.0.1 a.node.tidings a\n"]);
+    assert_has(&shipped(&http, "hosts.j2"), &["127.0.0.1 a.node.tidings\n"]);
 }
 
 #[test]
@@ -289,7 +289,7 @@ fn the_shipped_templates_leave_out_what_a_proxy_would_refuse_and_keep_real_names
     assert_has(&nginx, &["upstream web {", "upstream Web_", "upstream user-api {\n    # Left out: the host a..b "]);
     assert_eq!(nginx.matches("server 127.0.0.1:1 down;").count(), 2, "{nginx}");
     assert_has(&haproxy, &["backend user-api\n", "# Left out: the host a..b ", "server w-1 127.0.0.1:80 weight 256 "]);
-    assert_has(&shipped(&http, "hosts.j2"), &["127.0.0.1 db1.example.com.node.tidings db1.example.com\n"]);
+    assert_has(&shipped(&http, "hosts.j2"), &["127.0.0.1 db1.example.com.node.tidings\n"]);
 }
 
 #[test]

@@ -15,8 +15,15 @@ pub(crate) fn token_decisions(tidings: &CommandLine<'_>, release: &Release) -> F
     let mut found = Facts::new();
     for file in files_below(&release.dir.join("tokens")) {
         let options = format!("--key-file throwaway.key --http-tokens tokens/{file}");
-        let agent = Agent::start(tidings, release, "abroad", &options);
         let written = fs::read_to_string(release.dir.join("tokens").join(&file)).expect("it is there");
+        // Earlier releases ignored this limit, so that the token could write everything.
+        if written.contains("write services=web") {
+            let check = format!("tidings config check -- --http 127.0.0.1:0 {options}");
+            assert!(tidings.run(&check).text.contains("only name= applies"), "{file}");
+            let fixed = written.replace("write services=web", "write");
+            fs::write(tidings.dir.join("tokens").join(&file), fixed).expect("it can be written");
+        }
+        let agent = Agent::start(tidings, release, "abroad", &options);
         let lines = written.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
         for line in lines.chain(["throwaway-token-unknown"]) {
             found.extend(decisions(&agent, release, line).iter().map(|it| format!("tokens: {file} {it}")));

@@ -45,6 +45,7 @@ use tidings_agent_base::connections::ClientOrigin;
 use tidings_agent_base::http::auth::TokenScope;
 use tidings_agent_base::http::error_response::json;
 use tidings_agent_base::http::grpc::{self, reply, request};
+use tidings_agent_base::http::token_end::TokenEnd;
 use tidings_agent_base::services::requester::Requester;
 use tidings_agent_base::services::session::Sessions;
 
@@ -109,8 +110,8 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
         }
         _ => TokenScope::Read,
     };
-    let client = api.authorize(call.headers(), needed)?;
-    client.clone().run(answer(api, call, client)).await
+    let (client, token_end) = api.authorize(call.headers(), needed)?;
+    token_end.scope(client.clone().run(answer(api, call, client))).await
 }
 
 fn method_of(uri: &Uri) -> &str {
@@ -155,11 +156,14 @@ async fn answer(api: Arc<EtcdApi>, call: Request, client: Requester) -> Result<R
 }
 
 impl EtcdApi {
-    fn authorize(&self, headers: &HeaderMap, needed: TokenScope) -> Result<Requester, Status> {
+    fn authorize(&self, headers: &HeaderMap, needed: TokenScope) -> Result<(Requester, TokenEnd), Status> {
         let token = headers.get("token").or(headers.get("authorization")).and_then(|value| value.to_str().ok());
-        let access = self.http.access_of(token.map(|token| token.strip_prefix("Bearer ").unwrap_or(token)));
+        let token = token.map(|token| token.strip_prefix("Bearer ").unwrap_or(token));
+        let access = self.http.access_of(token);
         match access.scope_for_instances() {
-            Some(scope) if scope >= needed => Ok(access.requester),
+            Some(scope) if scope >= needed => {
+                Ok((access.requester.clone(), self.http.config.token_end(token, &access)))
+            }
             None if token.is_some() => {
                 self.http.counters.unauthorized.fetch_add(1, Ordering::Relaxed);
                 // Clients recognise etcd's errors by their exact text.

@@ -27,6 +27,7 @@ use tidings_agent_base::catalog::pace::Pace;
 use tidings_agent_base::connections::ClientOrigin;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::grpc::{self, GrpcStream, limited};
+use tidings_agent_base::http::token_end::TokenEnd;
 use tidings_agent_base::services::dubbo_mapping::MappedName;
 
 /// Maximum number of subscriptions on one connection, and of its listeners for Dubbo's mapping.
@@ -81,8 +82,8 @@ pub(super) struct NacosConnection {
 
 struct ConnectionWishes {
     heard_at: Instant,
-    /// Whether a call with a valid token has come over the connection.
-    is_authorized: bool,
+    /// The tokens of the calls that were allowed. The stream ends with any of them.
+    tokens: Vec<TokenEnd>,
     subscriptions: BTreeMap<HostQuery, HostSubscription>,
     /// The interfaces whose mapping the client listens to, each with the tenant as the client has written it.
     interfaces: BTreeMap<MappedName, String>,
@@ -99,7 +100,7 @@ impl NacosConnection {
     fn new(api: &NacosApi) -> Self {
         let wishes = ConnectionWishes {
             heard_at: Instant::now(),
-            is_authorized: false,
+            tokens: Vec::new(),
             subscriptions: BTreeMap::new(),
             interfaces: BTreeMap::new(),
         };
@@ -114,8 +115,15 @@ impl NacosConnection {
         self.wishes().heard_at = Instant::now();
     }
 
-    pub(super) fn note_authorized(&self) {
-        self.wishes().is_authorized = true;
+    pub(super) fn note_token(&self, end: &TokenEnd) {
+        let tokens = &mut self.wishes().tokens;
+        if !tokens.iter().any(|known| known.is_same(end)) {
+            tokens.push(end.clone());
+        }
+    }
+
+    fn check_tokens(&self) -> Result<(), Status> {
+        if self.wishes().tokens.iter().any(TokenEnd::has_come) { Err(grpc::token_ended()) } else { Ok(()) }
     }
 
     /// Begins or ends a subscription, and returns the present `serviceInfo`.
@@ -230,6 +238,7 @@ impl NacosStream {
     async fn run(&mut self) -> Result<(), Status> {
         let mut wakes = self.api.http.changes.subscribe(BTreeSet::new());
         let mut mapping_growth = self.api.mapping.growth();
+        let mut token_changes = self.api.http.config.token_changes();
         let mut pace = Pace::new(1, READ_WISHES_EVERY);
         let mut ticks = interval_at(Instant::now() + RENEW_EVERY, RENEW_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -245,6 +254,7 @@ impl NacosStream {
                 () = self.connection.wishes_changed.notified() => pace.wait().await,
                 changed = wakes.changed() => changed.map_err(|_| Status::unavailable("the agent's member has stopped"))?,
                 Ok(()) = mapping_growth.changed() => {}
+                Ok(()) = token_changes.changed() => self.connection.check_tokens()?,
                 _ = ticks.tick() => self.renew().await?,
             }
             // After any wake-up, or the cursor could pass over the change of a service that was subscribed just now.
@@ -255,9 +265,11 @@ impl NacosStream {
     }
 
     async fn renew(&mut self) -> Result<(), Status> {
+        // A call may have been accepted just before its token ended.
+        self.connection.check_tokens()?;
         let http = &self.api.http;
         let is_crowded = http.counters.grpc_streams_open.load(Ordering::Relaxed) > CROWDED_STREAMS;
-        if is_crowded && !self.connection.wishes().is_authorized && http.access_of(None).scope.is_none() {
+        if is_crowded && self.connection.wishes().tokens.is_empty() && http.access_of(None).scope.is_none() {
             return Err(limited(&http.counters, "streams without a token", CROWDED_STREAMS as usize));
         }
         let silent_for = self.connection.wishes().heard_at.elapsed();

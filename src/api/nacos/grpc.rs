@@ -21,6 +21,7 @@ use tidings_agent_base::connections::ClientOrigin;
 use tidings_agent_base::http::auth::TokenScope;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::grpc::{reply, request};
+use tidings_agent_base::http::token_end::TokenEnd;
 use tidings_agent_base::services::requester::Requester;
 
 /// Maximum number of instances in a batch.
@@ -63,11 +64,15 @@ async fn answer(api: &NacosApi, origin: ClientOrigin, payload: &NacosPayload) ->
     let known = CALLS.iter().find(|(request, ..)| *request == kind);
     let result = async {
         let mut client = Requester::default();
+        let mut token_end = None;
         if let Some(needed) = known.map_or(Some(TokenScope::Read), |(.., needed)| *needed) {
             let allowed = api.authorize(payload.token(), needed);
             api.http.counters.forbidden.fetch_add(allowed.is_err().into(), Ordering::Relaxed);
-            client = allowed?;
-            api.connections.get(origin.connection).inspect(|connection| connection.note_authorized());
+            let access = allowed?;
+            token_end = Some(
+                api.http.config.token_end(payload.token().filter(|_| api.http.config.tokens().is_some()), &access),
+            );
+            client = access.requester;
         }
         let malformed =
             |error: &serde_json::Error| format!("its {kind} is malformed: {}", shortened(&error.to_string()));
@@ -75,7 +80,7 @@ async fn answer(api: &NacosApi, origin: ClientOrigin, payload: &NacosPayload) ->
             (None, _) => Err(api.refuse(StatusCode::NOT_IMPLEMENTED, &why_unsupported(kind))),
             (Some((.., None)), Err(error)) => Err(ErrorResponse::bad_request(malformed(error))),
             (Some(_), Err(error)) => Err(api.refuse(StatusCode::BAD_REQUEST, &malformed(error))),
-            (Some(_), Ok(request)) => client.run(GrpcCall { api, origin, request }.run(kind)).await,
+            (Some(_), Ok(request)) => client.run(GrpcCall { api, origin, request, token_end }.run(kind)).await,
         }
     };
     let result = result.await;
@@ -111,12 +116,14 @@ pub(super) struct GrpcCall<'a> {
     pub(super) api: &'a NacosApi,
     origin: ClientOrigin,
     pub(super) request: &'a NacosRequest,
+    /// `None` for a call that needs no token.
+    token_end: Option<TokenEnd>,
 }
 
 impl GrpcCall<'_> {
     async fn run(&self, kind: &str) -> Result<Value, ErrorResponse> {
         let (api, request) = (self.api, self.request);
-        api.connections.get(self.origin.connection).inspect(|connection| connection.note_heard());
+        api.connections.get(self.origin.connection).inspect(|connection| self.note_at(connection));
         match kind {
             // With `supportAbilityNegotiation`, clients would wait for a further message.
             "ServerCheckRequest" => {
@@ -187,6 +194,12 @@ impl GrpcCall<'_> {
 
     pub(super) async fn connection(&self) -> Result<Arc<NacosConnection>, ErrorResponse> {
         let connection = self.api.connections.wait_for(self.origin.connection).await;
+        let connection = connection.inspect(|connection| self.note_at(connection));
         connection.ok_or_else(|| ErrorResponse::new(CONNECTION_UNKNOWN, "this connection has no stream; connect anew"))
+    }
+
+    fn note_at(&self, connection: &NacosConnection) {
+        connection.note_heard();
+        self.token_end.iter().for_each(|end| connection.note_token(end));
     }
 }

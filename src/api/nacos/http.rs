@@ -124,8 +124,8 @@ impl FromRequest<Arc<NacosApi>> for ClientParameters {
         let in_header = header.as_ref().map(HeaderValue::to_str).and_then(Result::ok);
         let parameters = NacosParameters::read(request, api).await?;
         let token = parameters.0.text("accessToken").or(parameters.0.text("password"));
-        let client = api.authorize(token.or(in_header.map(|token| token.trim_start_matches("Bearer "))), needed)?;
-        Ok(Self(client, parameters))
+        let access = api.authorize(token.or(in_header.map(|token| token.trim_start_matches("Bearer "))), needed)?;
+        Ok(Self(access.requester, parameters))
     }
 }
 

@@ -25,10 +25,9 @@ use self::connection::NacosConnections;
 use self::listing::NacosListing;
 use super::state::HttpState;
 use super::warning_log::WarningLog;
-use tidings_agent_base::http::auth::TokenScope;
+use tidings_agent_base::http::auth::{TokenAccess, TokenScope};
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::services::dubbo_mapping::DubboMapping;
-use tidings_agent_base::services::requester::Requester;
 use tidings_agent_base::services::session::Sessions;
 use tidings_core::ledger::IdSpace;
 
@@ -60,10 +59,10 @@ struct NacosApi {
 
 impl NacosApi {
     /// Nacos answers 403 to a missing token too, and its clients then log in again.
-    fn authorize(&self, token: Option<&str>, needed: TokenScope) -> Result<Requester, ErrorResponse> {
+    fn authorize(&self, token: Option<&str>, needed: TokenScope) -> Result<TokenAccess, ErrorResponse> {
         let access = self.http.access_of(token);
         if access.scope_for_instances() >= Some(needed) {
-            return Ok(access.requester);
+            return Ok(access);
         }
         let text = format!("this needs a token with the scope {needed}; give it as the password of any user");
         self.warnings.warn(&text, &format!("a client of Nacos: {text}"));

@@ -17,6 +17,7 @@ use super::state::HttpState;
 use tidings_agent_base::catalog::changes::{ChangeCursor, ChangedServices, Topic};
 use tidings_agent_base::http::counters::GaugeGuard;
 use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
+use tidings_agent_base::http::token_end::until_token_ends;
 use tidings_agent_base::sources::export::{own_instances, why_unfit_to_export};
 use tidings_agent_base::sources::peer::{EXPORT_PATH, NEW_HEADER, REGION_HEADER};
 use tidings_core::sources::{Export, ExportMessage, HEARTBEAT_EVERY, Import, is_new_and_alone};
@@ -46,7 +47,8 @@ async fn export(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorRes
     let region = HeaderValue::from_str(&http.datacenter).unwrap_or(HeaderValue::from_static("?"));
     let is_new = is_new_and_alone(&http.reader, http.started_at.elapsed());
     let (lines, mut sent) = mpsc::channel(1);
-    tokio::spawn(http.registry.seam().panics().clone().contained("sends the export to a peer", send(http, lines)));
+    let panics = http.registry.seam().panics().clone();
+    tokio::spawn(panics.contained("sends the export to a peer", until_token_ends(send(http, lines))));
     let body = futures_util::stream::poll_fn(move |context| sent.poll_recv(context));
     let mut response = with_type(StatusCode::OK, "application/x-ndjson", Body::from_stream(body));
     response.headers_mut().insert(REGION_HEADER, region);
@@ -60,13 +62,11 @@ async fn export(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorRes
 async fn send(http: Arc<HttpState>, lines: mpsc::Sender<serde_json::Result<Bytes>>) {
     let _open = GaugeGuard::new(&http.counters.peers_open);
     let (wakes, mut closing) = (http.changes.subscribe([Topic::Any].into()), http.closing.clone());
-    let tokens = http.config.tokens();
     let (mut export, mut cursor) = (Export::default(), ChangeCursor::default());
     let mut heartbeats = interval(HEARTBEAT_EVERY);
     heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut messages = export.snapshot(changed(&http, &mut cursor, &Export::default()));
-    // After a change of the tokens, the peer must show its own again.
-    while why_unfit_to_export(&http.registry, &http.fallback).is_none() && http.config.tokens() == tokens {
+    while why_unfit_to_export(&http.registry, &http.fallback).is_none() {
         for message in messages {
             let line = serde_json::to_string(&message).map(|text| Bytes::from(text + "\n"));
             if lines.send(line).await.is_err() {

@@ -145,7 +145,7 @@ function fail(attempt, error) {
   attempt.isSent = false;
   drawButtons(attempt);
   setText(byId('act-wrong'), text);
-  if (isAnswered && [401, 403].includes(error.status)) {
+  if (isAnswered && [401, 403].includes(error.status) && error.code !== 'not_operator') {
     byId('act-rights').hidden = false;
     byId('act-token').focus();
     byId('act-token').select();

@@ -10,9 +10,10 @@ const TOKEN = 'tidings-token';
 export const link = { word: 'connecting', heardAt: null, retryAt: null, failed: 0, trouble: '' };
 
 export class Refused extends Error {
-  constructor(status, message) {
+  constructor(status, message, code) {
     super(message);
     this.status = status;
+    this.code = code;
   }
 }
 
@@ -43,7 +44,8 @@ export async function ask(path, { signal, accept = 'application/json', method = 
   heard();
   if (response.ok) return response;
   const told = await response.json().catch(() => null);
-  throw new Refused(response.status, shown(told?.error?.message ?? `the agent answers ${response.status}`));
+  const message = shown(told?.error?.message ?? `the agent answers ${response.status}`);
+  throw new Refused(response.status, message, told?.error?.code);
 }
 
 export async function read(path) {

@@ -17,6 +17,7 @@ use super::types::FIRST_EVENT_ID;
 use tidings_agent_base::http::counters::HttpCounters;
 use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
 use tidings_agent_base::http::listener::Transport;
+use tidings_agent_base::http::token_end::until_token_ends;
 
 /// Maximum number of event streams that are open at the same time.
 pub const STREAMS_MAX: u64 = 1_024;
@@ -117,7 +118,8 @@ impl EventStreamPlace {
         if let Some(opening) = opening {
             queue.try_send(opening.into()).expect("the queue is new");
         }
-        tokio::spawn(self.0.panics.clone().contained("sends events over HTTP", self.send(source, queue)));
+        let panics = self.0.panics.clone();
+        tokio::spawn(panics.contained("sends events over HTTP", until_token_ends(Box::pin(self.send(source, queue)))));
         let chunks = futures_util::stream::poll_fn(move |context| {
             queued.poll_recv(context).map(|bytes| bytes.map(Ok::<_, std::convert::Infallible>))
         });

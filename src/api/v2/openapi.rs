@@ -34,7 +34,8 @@ const ERRORS: &[(u16, &str)] = &[
         403,
         "The token or the policy does not allow this (`forbidden`), or the other member refuses (`owner_refused`). Or \
          a request without a token names a host that is not this agent (`wrong_host`), or comes from a foreign web \
-         page (`wrong_origin`).",
+         page (`wrong_origin`). Or the agent has no tokens, and only root and its own user may do this \
+         (`not_operator`).",
     ),
     (404, "The requested object does not exist."),
     (405, "The path does not support this method."),

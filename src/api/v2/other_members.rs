@@ -1,6 +1,7 @@
 //! The parameter `member` of `/v2`: changes of any member's instances, and the counters and settings of any member.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
@@ -12,6 +13,7 @@ use crate::operations::{member, metrics};
 use crate::state::HttpState;
 use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
 use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::http::local_user::LocalUser;
 use tidings_agent_base::http::query::QueryString;
 use tidings_agent_base::services::owner::InstanceChange;
 use tidings_core::collect::CollectTree as _;
@@ -42,6 +44,9 @@ pub(super) async fn change_instance(
         Some(named) => shared.first().map_or(named, |copy| copy.holder),
         None => only_owner(http, &id, &shared)?,
     };
+    if let Some(user) = LocalUser::current().filter(|_| !is_on_this_machine(http, owner)) {
+        user.require_operator("a change of an instance of another machine")?;
+    }
     let name = http.services.member_name(owner);
     let copy = shared.iter().find(|copy| copy.holder == owner);
     let changed = match copy {
@@ -64,6 +69,12 @@ pub(super) async fn change_instance(
         member_id: owner.to_string(),
         record: record(&Arc::new(changed.record)),
     }))
+}
+
+fn is_on_this_machine(http: &HttpState, member: NodeId) -> bool {
+    let own = http.registry.peer();
+    let is_here = |ip: IpAddr| ip == own.addr.ip() || ip.to_canonical().is_loopback();
+    member == own.id || http.reader.members().iter().any(|one| one.peer.id == member && is_here(one.peer.addr.ip()))
 }
 
 fn stays_in_maintenance(change: &InstanceChange, record: &Instance) -> bool {

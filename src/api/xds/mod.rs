@@ -35,15 +35,12 @@ use tidings_agent_base::http::grpc::{self, GrpcStream};
 /// gRPC sends call credentials only over TLS, and quotes a node's id in its errors. So the token is in the metadata.
 const TOKEN_KEY: &str = "tidings_token";
 
-/// How long a stream may occupy the port of a program before it shows its token.
+/// How long a stream may occupy the port before it shows its token.
 const TOKEN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Which of the clients that reach a port get resources.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum XdsClients {
-    All,
-    WithToken,
-}
+/// Where the client of a port finds its token.
+#[derive(Clone, Copy)]
+pub(super) struct TokenSource(pub(super) &'static str);
 
 /// The bootstrap with which gRPC clients use the port of a program.
 pub(super) fn bootstrap(addr: SocketAddr, token: &str) -> String {
@@ -54,22 +51,23 @@ pub(super) fn bootstrap(addr: SocketAddr, token: &str) -> String {
         .to_string()
 }
 
-pub(super) fn router(clients: XdsClients) -> Router<Arc<HttpState>> {
+pub(super) fn router(source: TokenSource) -> Router<Arc<HttpState>> {
     let service = "/envoy.service.discovery.v3.AggregatedDiscoveryService";
     Router::new()
         .route(&format!("{service}/StreamAggregatedResources"), post(call::<DiscoveryRequest>))
         .route(&format!("{service}/DeltaAggregatedResources"), post(call::<DeltaDiscoveryRequest>))
         .route_layer(Extension(Arc::<BuiltEndpoints>::default()))
-        .route_layer(Extension(clients))
+        .route_layer(Extension(source))
 }
 
 async fn call<R: XdsRequest>(
     State(http): State<Arc<HttpState>>,
     origin: Extension<ClientOrigin>,
     Extension(built): Extension<Arc<BuiltEndpoints>>,
-    Extension(clients): Extension<XdsClients>,
+    Extension(source): Extension<TokenSource>,
     body: Body,
 ) -> Response {
+    let needs_token = http.config.tokens().is_some() && !origin.has_certificate;
     let refusal = match http.apis.xds_client_authority {
         Some(_) if !origin.has_certificate => "xDS needs a client certificate of the authority in --xds-client-ca",
         None if !origin.is_loopback => "xDS serves only clients on loopback; start the agent with --xds-client-ca",
@@ -78,7 +76,7 @@ async fn call<R: XdsRequest>(
                 http.transport(),
                 body,
                 tidings_agent_base::http::request_json::BODY_BYTES_MAX,
-                |stream| serve::<R>(http, built, clients, stream),
+                |stream| admit::<R>(http, built, needs_token.then_some(source), stream),
             );
         }
     };
@@ -86,31 +84,38 @@ async fn call<R: XdsRequest>(
     Status::permission_denied(refusal).into_http()
 }
 
-/// `None` if the client sends no request.
-async fn first_request<R: XdsRequest>(
-    http: &HttpState,
-    clients: XdsClients,
-    stream: &mut GrpcStream,
-) -> Result<Option<R>, Status> {
-    if clients == XdsClients::All {
-        return stream.receive().await;
+/// Serves the client. With a `token_source`, it must show a token in its first request.
+async fn admit<R: XdsRequest>(
+    http: Arc<HttpState>,
+    built: Arc<BuiltEndpoints>,
+    token_source: Option<TokenSource>,
+    mut stream: GrpcStream,
+) -> Result<(), Status> {
+    let Some(TokenSource(source)) = token_source else {
+        let Some(first) = stream.receive::<R>().await? else { return Ok(()) };
+        return Box::pin(serve(http, built, first, stream)).await;
+    };
+    let first = tokio::time::timeout(TOKEN_TIMEOUT, stream.receive::<R>()).await.unwrap_or(Ok(None))?;
+    let token = first.as_ref().and_then(|request| request.node()?.metadata_text(TOKEN_KEY));
+    let access = http.access_of(token);
+    let token_end = http.config.token_end(token, &access);
+    let Some(first) = first.filter(|_| access.scope.is_some()) else {
+        http.counters.unauthorized.fetch_add(1, Ordering::Relaxed);
+        return Err(Status::unauthenticated(format!("this port needs {source} as {TOKEN_KEY} in the node's metadata")));
+    };
+    tokio::select! {
+        biased;
+        () = token_end.wait() => Err(grpc::token_ended()),
+        served = Box::pin(serve(http, built, first, stream)) => served,
     }
-    let request = tokio::time::timeout(TOKEN_TIMEOUT, stream.receive::<R>()).await.unwrap_or(Ok(None))?;
-    let token = request.as_ref().and_then(|request| request.node()?.metadata_text(TOKEN_KEY));
-    if http.access_of(token).scope.is_none() {
-        let text = format!("this port needs the value of TIDINGS_INSTANCE_TOKEN as {TOKEN_KEY} in the node's metadata");
-        return Err(Status::unauthenticated(text));
-    }
-    Ok(request)
 }
 
 async fn serve<R: XdsRequest>(
     http: Arc<HttpState>,
     built: Arc<BuiltEndpoints>,
-    clients: XdsClients,
+    first: R,
     mut stream: GrpcStream,
 ) -> Result<(), Status> {
-    let Some(first) = first_request::<R>(&http, clients, &mut stream).await? else { return Ok(()) };
     let balancer = first.node().map(XdsBalancer::asked_by).transpose().map_err(Status::invalid_argument)?;
     let mut session = XdsSession::sharing(built, balancer.unwrap_or_default());
     let mut has_warned = false;

@@ -16,8 +16,9 @@ use super::watches::{UNSENT_EVENT_BYTES_MAX, WatcherId};
 use super::wire::{MalformedFrame, ZooKeeperRequest};
 use super::writes::TreeWrite;
 use tidings_agent_base::connections::ClientConnection;
-use tidings_agent_base::http::auth::{TOKEN_BYTES_MAX, TokenScope};
+use tidings_agent_base::http::auth::{TOKEN_BYTES_MAX, TokenAccess, TokenScope};
 use tidings_agent_base::http::listener::AcceptedStream;
+use tidings_agent_base::http::token_end::{TOKEN_ENDED, TokenEnd};
 
 /// A busy client renews its session at most this often within its timeout. An idle one pings three times.
 const RENEWALS_PER_TIMEOUT: u32 = 8;
@@ -27,6 +28,7 @@ const RENEWALS_PER_TIMEOUT: u32 = 8;
 pub(super) enum ConnectionEnd {
     /// The agent ends it, and the session runs on until its timeout.
     ByAgent,
+    TokenEnded,
     Frame(FrameError),
     Malformed,
     UnreadEvents,
@@ -61,14 +63,14 @@ pub(super) async fn serve(api: Arc<ZooKeeperApi>, accepted: AcceptedStream) {
         watcher: origin.connection,
         session,
         token: None,
+        token_end: None,
         is_in_use: false,
     };
     let end = client.run(&wake).await;
     report(&client.api, &end);
     // On loopback, a connection breaks only with its process, or because the client has left this agent.
-    if let (ConnectionEnd::Frame(FrameError::Disconnected), true, Some(renewal)) =
-        (end, origin.is_loopback, client.session.renewal)
-    {
+    let has_left = origin.is_loopback && matches!(end, ConnectionEnd::Frame(FrameError::Disconnected));
+    if let Some(renewal) = client.session.renewal.filter(|_| has_left || matches!(end, ConnectionEnd::TokenEnded)) {
         client.api.sessions.end_with_connection(renewal).await;
     }
 }
@@ -76,6 +78,7 @@ pub(super) async fn serve(api: Arc<ZooKeeperApi>, accepted: AcceptedStream) {
 fn report(api: &ZooKeeperApi, end: &ConnectionEnd) {
     match end {
         ConnectionEnd::ByAgent | ConnectionEnd::Frame(FrameError::Disconnected | FrameError::Displaced) => return,
+        ConnectionEnd::TokenEnded => api.refuse("", &format!("{TOKEN_ENDED}, so it was disconnected")),
         ConnectionEnd::Malformed => api.refuse("", "its request is malformed, so it was disconnected"),
         ConnectionEnd::Frame(FrameError::TooLarge) => api.refuse(
             "",
@@ -95,6 +98,8 @@ struct ZooKeeperClient {
     watcher: WatcherId,
     session: ConnectedSession,
     token: Option<String>,
+    /// `None` while the client may do nothing.
+    token_end: Option<TokenEnd>,
     /// Whether the connection is safe from being closed for a new one.
     is_in_use: bool,
 }
@@ -102,6 +107,7 @@ struct ZooKeeperClient {
 impl ZooKeeperClient {
     async fn run(&mut self, wake: &Notify) -> ConnectionEnd {
         let mut heard_at = Instant::now();
+        let mut token_changes = self.api.http.config.token_changes();
         loop {
             let served = tokio::select! {
                 frame = self.frames.next() => {
@@ -110,12 +116,27 @@ impl ZooKeeperClient {
                     served
                 }
                 () = wake.notified() => self.send_events().await,
+                Ok(()) = token_changes.changed() => self.check_token(),
                 () = sleep_until(heard_at + self.session.terms.ttl) => Err(ConnectionEnd::ByAgent),
             };
             if let Err(end) = served {
                 return end;
             }
         }
+    }
+
+    /// The watches of a token that has ended would go on.
+    fn check_token(&self) -> Result<(), ConnectionEnd> {
+        if self.token_end.as_ref().is_some_and(TokenEnd::has_come) { Err(ConnectionEnd::TokenEnded) } else { Ok(()) }
+    }
+
+    /// The rights of the client. The connection ends when it loses one of them.
+    fn access(&mut self) -> Result<TokenAccess, ConnectionEnd> {
+        let (http, token) = (&self.api.http, self.token.as_deref());
+        let access = http.access_of(token);
+        self.check_token()?;
+        self.token_end = access.scope.map(|_| http.config.token_end(token, &access));
+        Ok(access)
     }
 
     async fn send_events(&mut self) -> Result<(), ConnectionEnd> {
@@ -126,12 +147,8 @@ impl ZooKeeperClient {
     async fn answer(&mut self, frame: &[u8]) -> Result<(), ConnectionEnd> {
         self.api.http.counters.zookeeper_requests.fetch_add(1, Ordering::Relaxed);
         let (xid, request) = ZooKeeperRequest::decode(frame)?;
-        let access = self.api.http.access_of(self.token.as_deref());
+        let access = self.access()?;
         let scope = access.scope_for_instances();
-        if scope.is_none() && self.is_in_use {
-            // Its token was removed, and its watches would go on.
-            return Err(ConnectionEnd::ByAgent);
-        }
         if scope.is_some() && !std::mem::replace(&mut self.is_in_use, true) && !self.connection.request_received() {
             return Err(ConnectionEnd::ByAgent);
         }
@@ -139,15 +156,20 @@ impl ZooKeeperClient {
             self.api.http.counters.zookeeper_limited.fetch_add(1, Ordering::Relaxed);
             return Err(ConnectionEnd::ByAgent);
         }
-        if self.session.renewed_at.elapsed() >= self.session.terms.ttl / RENEWALS_PER_TIMEOUT {
-            self.renew().await?;
-        }
+        self.renew_if_due(&access).await?;
         let is_close = request == ZooKeeperRequest::Close;
         let (mut reply, mut read) = (Ok(ZooKeeperReply::default()), None);
         match request {
             ZooKeeperRequest::Ping => {}
+            ZooKeeperRequest::Close if self.session.has_nodes && scope < Some(TokenScope::Write) => {
+                reply = Err(self.forbid(TokenScope::Write));
+            }
             ZooKeeperRequest::Close => reply = self.close().await.and(reply),
-            ZooKeeperRequest::Auth { scheme, secret } => reply = self.authenticate(scheme, secret).and(reply),
+            ZooKeeperRequest::Auth { scheme, secret } => {
+                reply = self.authenticate(scheme, secret).and(reply);
+                let access = self.access()?;
+                self.renew_if_due(&access).await?;
+            }
             ZooKeeperRequest::Read(_) if scope.is_none() => reply = Err(self.forbid(TokenScope::Read)),
             ZooKeeperRequest::Read(request) => read = Some(request),
             ZooKeeperRequest::Write(_) if scope < Some(TokenScope::Write) => {
@@ -184,9 +206,16 @@ impl ZooKeeperClient {
         Ok(())
     }
 
+    /// The password of a session does not keep its nodes without a token that may write.
+    async fn renew_if_due(&mut self, access: &TokenAccess) -> Result<(), ConnectionEnd> {
+        let is_due =
+            self.session.renewed_at.is_none_or(|at| at.elapsed() >= self.session.terms.ttl / RENEWALS_PER_TIMEOUT);
+        if is_due && access.scope_for_instances() == Some(TokenScope::Write) { self.renew().await } else { Ok(()) }
+    }
+
     async fn renew(&mut self) -> Result<(), ConnectionEnd> {
         let (sessions, id) = (&self.api.sessions, self.session.terms.id);
-        self.session.renewed_at = Instant::now();
+        self.session.renewed_at = Some(Instant::now());
         if sessions.ttl(id).is_none() {
             // If it had nodes, the client connects again, and learns that the session has expired.
             return if self.session.has_nodes { Err(ConnectionEnd::ByAgent) } else { Ok(()) };

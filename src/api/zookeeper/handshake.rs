@@ -10,6 +10,7 @@ use super::frames::FrameStream;
 use super::replies::write_connected;
 use super::session_id::{SessionPassword, SessionZxid, id_of, new_password};
 use super::wire::ConnectRequest;
+use tidings_agent_base::http::auth::TokenScope;
 use tidings_agent_base::services::session::{Renewal, SessionError, SessionTerms};
 
 /// The timeouts of sessions, as in ZooKeeper with its usual tick of 2 s.
@@ -26,7 +27,8 @@ pub(super) struct ConnectedSession {
     pub(super) zxid: SessionZxid,
     pub(super) has_nodes: bool,
     pub(super) renewal: Option<Renewal>,
-    pub(super) renewed_at: Instant,
+    /// `None` while the first renewal waits for the client's token.
+    pub(super) renewed_at: Option<Instant>,
 }
 
 pub(super) async fn connect(api: &ZooKeeperApi, frames: &mut FrameStream) -> Result<ConnectedSession, ConnectionEnd> {
@@ -43,16 +45,18 @@ pub(super) async fn connect(api: &ZooKeeperApi, frames: &mut FrameStream) -> Res
         return Err(ConnectionEnd::ByAgent);
     };
     let asked = Duration::from_millis(request.timeout_ms.clamp(TIMEOUT_MIN_MS, TIMEOUT_MAX_MS).unsigned_abs().into());
-    let terms = renewal.map_or(SessionTerms { id: id_of(&password), ttl: asked }, |renewal| renewal.terms);
+    let id = id_of(&password);
+    let has_nodes = api.sessions.has_instances(id);
+    let known_ttl = renewal.map(|renewal| renewal.terms.ttl).or_else(|| api.sessions.ttl(id).filter(|_| has_nodes));
+    let terms = SessionTerms { id, ttl: known_ttl.unwrap_or(asked) };
     write_connected(&mut reply, terms.ttl.as_millis() as i32, terms.id, &password);
     frames.send(&reply).await?;
-    let has_nodes = renewal.is_some() && api.sessions.has_instances(terms.id);
     Ok(ConnectedSession {
         terms,
         zxid: SessionZxid::new(request.last_zxid),
         has_nodes,
         renewal,
-        renewed_at: Instant::now(),
+        renewed_at: (renewal.is_some() || !has_nodes).then(Instant::now),
     })
 }
 
@@ -69,6 +73,11 @@ async fn open_or_resume(
         return Ok(None);
     };
     if SessionZxid::new(request.last_zxid).is_without_nodes() && !api.sessions.has_instances(id) {
+        return Ok(Some((password, None)));
+    }
+    // A client shows its token only after this frame.
+    let needs_token = api.http.access_of(None).scope < Some(TokenScope::Write);
+    if needs_token && api.sessions.has_instances(id) && api.sessions.ttl(id).is_some() {
         return Ok(Some((password, None)));
     }
     match api.sessions.renew(id).await {

@@ -6,7 +6,9 @@
 mod probe;
 
 pub(crate) use self::probe::{KnownListeners, NotRun, run};
-pub(crate) use tidings_writes::checks::url::{self, without_user};
+pub(crate) use tidings_writes::checks::secrets;
+#[doc(hidden)]
+pub use tidings_writes::checks::url;
 pub use tidings_writes::checks::{
     AliasCheck, CHECK_NAME_BYTES_MAX, CHECK_PARTS_MAX, CHECK_SPAN_MAX, CHECK_TEXT_BYTES_MAX, Check, CheckError,
     CheckKind, CheckOutcome, CommandLine, Function, GrpcCheck, HoldDown, HttpCheck, INTERVAL, Level, OUTPUT_BYTES_MAX,

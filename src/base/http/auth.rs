@@ -1,5 +1,6 @@
 //! Authorization: bearer tokens from a file, each with a scope. Knows nothing of connections.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -13,7 +14,7 @@ use super::token_line::TokenLine;
 use crate::services::requester::Requester;
 use tidings::driver::operator::TokenRule;
 pub use tidings::trust::key_file::mode_if_exposed;
-use tidings_core::text_file::{TextFileError, read_text};
+use tidings_core::text_file::{TextFileError, read_text, read_text_lossy};
 
 /// Maximum size of a token file, in bytes.
 pub const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -191,7 +192,8 @@ impl Tokens {
     /// Parses tokens, one per line: `TOKEN SCOPE`, where the scope is `read`, `write` or `export`, which opens only the
     /// export to other regions. `TOKEN register services=web,web-*` may read, and write only these services.
     /// `topics=a,b` gives it other topics than those of its services.
-    /// `name=NAME` names a token in the log. Other words are ignored, except after `register`. `#` starts a comment.
+    /// `name=NAME` names a token in the log. Words without `=` are ignored, except after `register`. `#` starts a
+    /// comment.
     /// A line `anonymous SCOPE` allows requests without a token; by default they are refused.
     ///
     /// # Errors
@@ -215,6 +217,9 @@ impl Tokens {
 
     fn add(&mut self, token: &str, mut access: TokenAccess) -> Result<(), String> {
         let is_limited = access.requester.is_limited();
+        if access.requester.token_name.as_ref().is_some_and(|name| token == ANONYMOUS || name.contains(token)) {
+            return Err("a name needs a token, and must not contain it; remove name=".to_owned());
+        }
         if token == ANONYMOUS {
             self.anonymous = Some(access.scope.ok_or("the export needs a token")?);
             return if is_limited { Err("the scope register needs a token".to_owned()) } else { Ok(()) };
@@ -225,14 +230,11 @@ impl Tokens {
         if self.known.len() == TOKENS_MAX {
             return Err(format!("more than {TOKENS_MAX} tokens"));
         }
-        let digest = hmac::sign(&self.key, token.as_bytes());
-        let mut earlier = self.known.iter().filter(|(known, _)| known.as_ref() == digest.as_ref());
-        if earlier.any(|(_, other)| is_limited || other.requester.is_limited()) {
+        if self.lines_of(token).any(|other| is_limited || other.requester.is_limited()) {
             return Err("an earlier line has this token too; a token with the scope register has one line".to_owned());
         }
-        let name = access.requester.token_name.take().filter(|name| !name.contains(token));
-        access.requester.token_name = name.or_else(|| Some(format!("#{}", self.known.len() + 1).into()));
-        self.known.push((digest, access));
+        access.requester.token_name.get_or_insert_with(|| format!("#{}", self.known.len() + 1).into());
+        self.known.push((hmac::sign(&self.key, token.as_bytes()), access));
         Ok(())
     }
 
@@ -260,18 +262,43 @@ impl Tokens {
         let Some(token) = token.filter(|token| !token.is_empty()) else {
             return TokenAccess { scope: self.anonymous, ..TokenAccess::default() };
         };
-        let found =
-            self.known.iter().filter(|(known, _)| hmac::verify(&self.key, token.as_bytes(), known.as_ref()).is_ok());
-        found.map(|(_, access)| access).max_by_key(|access| access.scope).cloned().unwrap_or_default()
+        self.lines_of(token).max_by_key(|access| access.scope).cloned().unwrap_or_default()
+    }
+
+    fn lines_of(&self, token: &str) -> impl Iterator<Item = &TokenAccess> {
+        let digest = hmac::sign(&self.key, token.as_bytes());
+        self.known.iter().filter(move |(known, _)| known.as_ref() == digest.as_ref()).map(|(_, access)| access)
+    }
+
+    /// Whether a token has all rights that it had in `earlier`. An access without a scope is that of a peer.
+    pub(super) fn still_gives(&self, token: Option<&str>, earlier: &TokenAccess) -> bool {
+        let now = self.access(token);
+        (now.scope.is_some() || self.is_for_export(token))
+            && now.scope >= earlier.scope
+            && now.scope_for_instances() >= earlier.scope_for_instances()
+            && now.requester.has_patterns_of(&earlier.requester)
+    }
+
+    /// These tokens without those that an invalid token file lacks. `None` if the file cannot be read.
+    pub fn still_in(&self, path: &Path) -> Option<Self> {
+        // A pipe is empty when it is read again.
+        let file = path.is_file().then(|| File::open(path).ok()).flatten()?;
+        let text = read_text_lossy(file, TOKEN_FILE_BYTES_MAX).ok()?;
+        let lines = text.split(['\r', '\n']).filter_map(|line| line.split('#').next());
+        // The slip may be the separator after the token.
+        let words = lines.flat_map(str::split_whitespace).flat_map(|word| word.split([':', ',', '=']).chain([word]));
+        let digest = |word: &str| hmac::sign(&self.key, word.as_bytes()).as_ref().to_vec();
+        let digests: BTreeSet<_> = words.map(digest).collect();
+        let mut kept = self.clone();
+        kept.known.retain(|(known, _)| digests.contains(known.as_ref()));
+        kept.anonymous.take_if(|_| !digests.contains(&digest(ANONYMOUS)));
+        Some(kept)
     }
 
     /// Whether this is the token of a peer.
     #[doc(hidden)]
     pub fn is_for_export(&self, token: Option<&str>) -> bool {
-        let is_it = |known: &hmac::Tag| {
-            token.is_some_and(|token| hmac::verify(&self.key, token.as_bytes(), known.as_ref()).is_ok())
-        };
-        self.known.iter().any(|(known, access)| access.scope.is_none() && is_it(known))
+        token.is_some_and(|token| self.lines_of(token).any(|access| access.scope.is_none()))
     }
 }
 
@@ -339,6 +366,45 @@ mod tests {
         let tokens = Tokens::parse(&format!("anonymous read\n{WRITER} write")).unwrap();
         assert_eq!((tokens.scope(None), tokens.scope(Some(""))), (Some(TokenScope::Read), Some(TokenScope::Read)));
         assert_eq!(tokens.scope(Some("another token of nobody")), None, "a wrong token is not none");
+    }
+
+    #[test]
+    fn a_setting_that_is_not_applied_is_refused() {
+        let named = format!("read name=of-{READER}");
+        for rest in ["write services=web", "read topics=a", "export a=b", "write services = web", "read name=", &named]
+        {
+            assert!(matches!(Tokens::parse(&format!("{READER} {rest}")), Err(TokensError::Line { .. })), "{rest}");
+        }
+    }
+
+    #[test]
+    fn a_token_ends_only_if_it_loses_a_right() {
+        let lines = ["export", "read", "register services=a", "register services=a,b", "write"];
+        let parse = |line: &str| Tokens::parse(&format!("{READER} {line}")).unwrap();
+        for (old, before) in lines.iter().enumerate() {
+            let access = parse(before).access(Some(READER));
+            for (new, after) in lines.iter().enumerate() {
+                let tokens = parse(&format!("{after} name=renamed"));
+                assert_eq!(tokens.still_gives(Some(READER), &access), new >= old, "{before} to {after}");
+            }
+            assert!(!Tokens::parse(&format!("{WRITER} write")).unwrap().still_gives(Some(READER), &access));
+        }
+        let access = parse("register services=a").access(Some(READER));
+        assert!(!parse("register services=a topics=b").still_gives(Some(READER), &access));
+    }
+
+    #[test]
+    fn an_invalid_file_ends_only_the_tokens_that_it_lacks() {
+        let tokens = Tokens::parse(&format!("{READER} read\n{WRITER} write\nanonymous read")).unwrap();
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let path = dir.path().join("tokens");
+        assert_eq!(tokens.still_in(&path), None);
+        for slip in [format!("{WRITER} wirte"), format!("write {WRITER}"), format!("{WRITER}: write")] {
+            std::fs::write(&path, [format!("# {READER} read\n{slip}\n#").as_bytes(), b"\xe4"].concat()).unwrap();
+            let kept = tokens.still_in(&path).unwrap();
+            let scopes = [Some(READER), Some(WRITER), None].map(|token| kept.scope(token));
+            assert_eq!(scopes, [None, Some(TokenScope::Write), None], "{slip}");
+        }
     }
 
     #[test]

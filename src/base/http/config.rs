@@ -7,10 +7,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
-use super::auth::{Tokens, TokensError};
+use super::auth::{TokenAccess, Tokens, TokensError};
 use super::ports::nacos_grpc_addr;
+use super::token_end::TokenEnd;
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
 use crate::formats::prefixes::PrefixTable;
@@ -82,7 +83,8 @@ pub struct HttpServerConfig {
     pub cluster: Arc<str>,
     /// The datacenter that `/v1` reports; `dc1` unless set.
     pub datacenter: Arc<str>,
-    /// The accepted tokens, each with what it allows. `None`: every request is allowed.
+    /// The accepted tokens, each with what it allows. `None`: only operators' requests are refused, unless
+    /// they come from root or from the user of this process.
     pub tokens: Option<Tokens>,
     /// The certificate for HTTPS; `None`: plain HTTP.
     pub https: Option<HttpsFiles>,
@@ -261,22 +263,22 @@ pub type ReloadRequest = oneshot::Sender<bool>;
 pub struct ReloadableConfig {
     /// No code holds this lock across an `await`.
     now: RwLock<ReloadableValues>,
+    tokens: watch::Sender<Option<Arc<Tokens>>>,
     /// Takes requests to read the configuration again, if the program has one.
     pub reloader: OnceLock<mpsc::Sender<ReloadRequest>>,
 }
 
 #[derive(Debug)]
 struct ReloadableValues {
-    tokens: Option<Arc<Tokens>>,
     settings: Arc<[ConfigEntry]>,
     drain_timeout: Duration,
 }
 
 impl ReloadableConfig {
     pub fn new(tokens: Option<Tokens>, settings: Vec<ConfigEntry>, drain_timeout: Duration) -> Arc<Self> {
-        let (tokens, settings) = (tokens.map(Arc::new), Arc::from(settings));
         Arc::new(Self {
-            now: RwLock::new(ReloadableValues { tokens, settings, drain_timeout }),
+            now: RwLock::new(ReloadableValues { settings: settings.into(), drain_timeout }),
+            tokens: watch::Sender::new(tokens.map(Arc::new)),
             reloader: OnceLock::new(),
         })
     }
@@ -291,11 +293,20 @@ impl ReloadableConfig {
     }
 
     pub fn tokens(&self) -> Option<Arc<Tokens>> {
-        self.now().tokens.clone()
+        self.tokens.borrow().clone()
+    }
+
+    /// The end of a token that was accepted with this access.
+    pub fn token_end(&self, token: Option<&str>, access: &TokenAccess) -> TokenEnd {
+        TokenEnd::new(token, access.clone(), self.token_changes())
+    }
+
+    pub fn token_changes(&self) -> watch::Receiver<Option<Arc<Tokens>>> {
+        self.tokens.subscribe()
     }
 
     pub fn token_rule(&self) -> TokenRule {
-        self.now().tokens.as_deref().map_or(TokenRule::Never, Tokens::rule)
+        self.tokens.borrow().as_deref().map_or(TokenRule::Never, Tokens::rule)
     }
 
     pub fn settings(&self) -> Arc<[ConfigEntry]> {
@@ -307,7 +318,7 @@ impl ReloadableConfig {
     }
 
     pub fn set_tokens(&self, tokens: Tokens) {
-        self.change(|now| now.tokens = Some(Arc::new(tokens)));
+        self.tokens.send_replace(Some(Arc::new(tokens)));
     }
 
     pub fn set_drain_timeout(&self, timeout: Duration) {

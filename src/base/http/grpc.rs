@@ -20,6 +20,7 @@ use super::counters::{GaugeGuard, HttpCounters};
 use super::error_response::with_type;
 use super::grpc_framing::MessageReader;
 use super::listener::Transport;
+use super::token_end::{TOKEN_ENDED, until_token_ends};
 
 /// Maximum number of open gRPC streams.
 const GRPC_STREAMS_MAX: u64 = 16_384;
@@ -48,8 +49,8 @@ pub async fn anonymous_request<M: Message + Default>(body: Body) -> Result<M, St
     decode(super::grpc_framing::first_message(&bytes)?)
 }
 
-/// Answers a call with streams in both directions. `serve` runs in a task of its own until it returns, or the server
-/// closes.
+/// Answers a call with streams in both directions. `serve` runs in a task of its own until it returns, the server
+/// closes, or the token of the call ends.
 pub fn stream<F>(
     transport: Transport,
     body: Body,
@@ -62,6 +63,8 @@ where
     let (responses, receiver) = mpsc::channel(1);
     let requests = MessageReader::new(body, request_bytes_max, transport.counters.clone());
     let serving = Box::pin(run_for_caller(caller(), serve(GrpcStream { requests, responses: responses.clone() })));
+    let serving = until_token_ends(serving);
+    let serving = async { serving.await.unwrap_or_else(|| Err(token_ended())) };
     let panics = transport.panics.clone();
     tokio::spawn(panics.contained("serves a gRPC stream", async move {
         if let Err(status) = run_stream(&transport, serving).await {
@@ -85,6 +88,11 @@ async fn run_stream(transport: &Transport, serving: impl Future<Output = Result<
         _ = closing.wait_for(|is_closing| *is_closing) => Err(Status::unavailable("the agent is shutting down")),
         result = serving => result,
     }
+}
+
+/// After this status, clients connect again. Their token is then refused, or accepted with the rights that it has kept.
+pub fn token_ended() -> Status {
+    Status::unavailable(TOKEN_ENDED)
 }
 
 /// Counts a refusal at a limit, and returns its error.

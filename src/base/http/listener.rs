@@ -141,9 +141,11 @@ impl ConnectionHandler {
         let _ = stream.set_nodelay(true);
         let (mut handler, open) = (self.clone(), Arc::clone(open));
         handler.origin.connection = number;
-        let [client, server] = [stream.peer_addr(), stream.local_addr()].map(|addr| addr.ok().map(|addr| addr.ip()));
-        handler.origin.is_loopback = client.is_some_and(|client| client.to_canonical().is_loopback());
-        handler.origin.machine = client.map_or(CallerMachine::Other(None), |client| CallerMachine::of(client, server));
+        // Without its addresses, a connection that is already broken would count as one from another machine.
+        let (Ok(client), Ok(server)) = (stream.peer_addr(), stream.local_addr()) else { return };
+        handler.origin.ends = Some([client, server]);
+        handler.origin.is_loopback = client.ip().to_canonical().is_loopback();
+        handler.origin.machine = CallerMachine::of(client.ip(), Some(server.ip()));
         tokio::spawn(async move {
             let panics = handler.transport.panics.clone();
             let stream =

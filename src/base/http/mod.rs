@@ -20,11 +20,15 @@ mod grpc_framing;
 #[doc(hidden)]
 pub mod listener;
 #[doc(hidden)]
+pub mod local_user;
+#[doc(hidden)]
 pub mod ports;
 pub mod query;
 #[doc(hidden)]
 pub mod request_json;
 mod slow_clients;
+#[doc(hidden)]
+pub mod token_end;
 mod token_line;
 #[doc(hidden)]
 pub mod unfinished;

@@ -12,7 +12,7 @@ const REGISTER_FORM: &str = "write TOKEN register services=web,web-* name=shop, 
 /// The scope and the settings of a token.
 pub(super) struct TokenLine {
     pub(super) access: TokenAccess,
-    /// Whether a word is ignored that may have been meant to limit the token.
+    /// Whether a word without `=` is ignored that may have been meant to limit the token.
     pub(super) needs_warning: bool,
 }
 
@@ -35,7 +35,7 @@ impl TokenLine {
                 Some(("name", name)) if requester.token_name.is_none() && is_name(name) => {
                     requester.token_name = Some(name.into());
                 }
-                Some(("name", _)) if is_limited => {
+                Some(("name", _)) => {
                     return Err(format!("a token has one name, of 1 to {TOKEN_NAME_BYTES_MAX} bytes"));
                 }
                 Some(("services", list)) if is_limited && requester.services.is_none() => {
@@ -45,8 +45,8 @@ impl TokenLine {
                     requester.topics = Some(parse_patterns("topics", list)?);
                 }
                 _ if is_limited => return Err(format!("a word is unknown or repeated; {REGISTER_FORM}")),
-                // Files of earlier releases may have any words here.
-                setting => needs_warning |= scope == ScopeWord::Write || setting.is_some(),
+                Some(_) => return Err(format!("only name= applies to this scope; to limit a token, {REGISTER_FORM}")),
+                None => needs_warning |= scope == ScopeWord::Write,
             }
         }
         if requester.topics.is_some() {

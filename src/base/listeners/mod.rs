@@ -30,6 +30,8 @@ pub struct Listener {
     pub queue_len: u32,
     /// The number by which the descriptors of a process name it.
     pub inode: u64,
+    /// The id of the user that owns it.
+    pub user: u32,
 }
 
 impl Listener {
@@ -98,7 +100,7 @@ fn lines(path: &str) -> impl Iterator<Item = String> {
 /// `None` unless the line is about a socket in this state.
 fn parse(line: &str, wanted: &str) -> Option<Listener> {
     let fields: Vec<&str> = line.split_whitespace().collect();
-    let [_, local, _, state, queues, _, _, _, _, inode, ..] = fields[..] else { return None };
+    let [_, local, _, state, queues, _, _, user, _, inode, ..] = fields[..] else { return None };
     let (ip, port) = local.split_once(':').filter(|_| state == wanted)?;
     // The address is printed in words of four bytes, each in the machine's byte order.
     let word = |at: usize| Some(u32::from_str_radix(ip.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
@@ -109,6 +111,7 @@ fn parse(line: &str, wanted: &str) -> Option<Listener> {
         addr: SocketAddr::new(ip.to_canonical(), u16::from_str_radix(port, 16).ok()?),
         queue_len: u32::from_str_radix(queues.split_once(':')?.1, 16).ok()?,
         inode: inode.parse().ok()?,
+        user: user.parse().ok()?,
     })
 }
 
@@ -129,9 +132,9 @@ mod tests {
             };
             let words = bytes.chunks(4).map(|word| format!("{:08X}", u32::from_ne_bytes(word.try_into().unwrap())));
             let local = format!("{}:{:04X}", words.collect::<String>(), addr.port());
-            let mut line = format!(" 0: {local} 0:0 0A 0:{len:08X} 0 0 0 0 77");
+            let mut line = format!(" 0: {local} 0:0 0A 0:{len:08X} 0 0 5 0 77");
             let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
-            prop_assert_eq!(parse(&line, LISTENING), Some(Listener { addr, queue_len: len, inode: 77 }));
+            prop_assert_eq!(parse(&line, LISTENING), Some(Listener { addr, queue_len: len, inode: 77, user: 5 }));
             prop_assert_eq!(parse(&line, UNCONNECTED), None);
             line.insert(at, odd);
             parse(&line, LISTENING);

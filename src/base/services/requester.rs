@@ -44,6 +44,15 @@ impl Requester {
         self.services.is_some()
     }
 
+    /// Whether it has all services and topics of another client.
+    pub(crate) fn has_patterns_of(&self, other: &Self) -> bool {
+        let lists = |client: &Self| [client.services.clone(), client.topics.clone().or(client.services.clone())];
+        lists(self).into_iter().zip(lists(other)).all(|lists| match lists {
+            (Some(own), Some(other)) => other.iter().all(|pattern| own.contains(pattern)),
+            _ => true,
+        })
+    }
+
     /// `None` unless its token is for single services.
     pub fn limit(&self) -> Option<TokenLimit> {
         let services = self.services.clone()?;

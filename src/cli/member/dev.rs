@@ -8,6 +8,8 @@ use std::time::Duration;
 use clap::Arg;
 use tidings::host::machine::{DEFAULT_CLUSTER, host_name};
 use tidings_agent_base::http::config::ConfigEntry;
+use tidings_agent_base::http::local_user::is_own;
+use tidings_agent_base::listeners;
 use tokio::time::{sleep, timeout};
 
 use super::agent::AgentServers;
@@ -35,7 +37,7 @@ Examples:
   tidings dev --service name=db,addr=127.0.0.1:5432
 
 If the ports are in use, for example by another `tidings dev`, this member takes free ones and joins the member at \
-127.0.0.1:7900. The text at the start says where everything is.
+127.0.0.1:7900, unless that belongs to another user. The text at the start says where everything is.
 
 All options of tidings node are allowed. A configuration file is read only if --config names it.";
 
@@ -129,6 +131,7 @@ pub(crate) fn set(settings: &mut [ConfigEntry], key: &str, value: String) {
 /// Runs `tidings dev` until the member has left.
 pub(crate) async fn run(mut args: NodeArgs, mut settings: MemberSettings, output: &Output) -> Result<(), CliFailure> {
     let (neighbour, claim) = join_neighbour(&mut args, &mut settings.shown).await;
+    neighbour.map_or(Ok(()), require_own_user)?;
     if args.bind.port() == 0 && config::is_default(&settings.shown, "name") {
         args.name = format!("{}-{}", args.name, std::process::id());
         set(&mut settings.shown, "name", args.name.clone());
@@ -158,6 +161,18 @@ pub(crate) async fn run(mut args: NodeArgs, mut settings: MemberSettings, output
     };
     let ended = node::run_in_mode(args, mode, settings, start_text, output).await;
     ended.map_err(|failure| explain_neighbour(failure, neighbour))
+}
+
+/// Two developers of one machine must not get each other's instances.
+fn require_own_user(neighbour: SocketAddr) -> Result<(), CliFailure> {
+    if listeners::udp().iter().filter(|socket| socket.covers(neighbour)).all(|socket| is_own(socket.user)) {
+        return Ok(());
+    }
+    let text = format!(
+        "the member at {neighbour} belongs to another user; start a cluster of your own with tidings dev --bind \
+         127.0.0.1:0, or join that one with --join {neighbour}"
+    );
+    Err(CliFailure::new(Exit::Refused, text))
 }
 
 /// Returns the text that `tidings dev` prints when the member has joined: its addresses, and for the first member also

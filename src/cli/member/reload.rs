@@ -1,5 +1,5 @@
 //! Reloads the configuration after SIGHUP. Settings that can change in a running node take effect at once, and the node
-//! reports what changed. If anything in the file is wrong, nothing changes.
+//! reports what changed. If anything in the file is wrong, only the tokens change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -91,14 +91,21 @@ impl NodeSettings {
     /// effect.
     ///
     /// # Errors
-    /// The settings or the token file are invalid, or cannot be read in time. Nothing changed.
+    /// The settings or the token file are invalid, or cannot be read in time. Only the tokens may have changed.
     pub(crate) async fn reload(&mut self, running: ReloadTarget<'_>) -> Result<Reloaded, CliFailure> {
         let ReloadTarget { args, services, http: server } = running;
         let before = self.values.clone();
-        // The token file is read from the path that is in use, because a new path needs a restart.
-        let http = args.http.clone();
-        let read = self.read_in_time(move || Ok((load_valid(&before)?, http.tokens()?)));
-        let ((cli, MemberSettings { values, shown, .. }), tokens) = read.await?;
+        let old_tokens = self.tokens.clone();
+        let tokens_read = self.change_tokens(args, server).await;
+        let has_new_tokens = self.tokens != old_tokens;
+        let read = async {
+            tokens_read?;
+            self.read_in_time(move || load_valid(&before)).await
+        };
+        let (cli, MemberSettings { values, shown, .. }) = read.await.map_err(|failure| {
+            let unchanged = if has_new_tokens { "only the tokens changed" } else { "nothing changed" };
+            CliFailure::new(failure.exit, format!("the configuration is invalid, and {unchanged}: {failure}"))
+        })?;
         let (CliCommand::Node(new) | CliCommand::Dev(new)) = cli.command else { return Ok(Reloaded::default()) };
         self.wanted_tags = tags::merged(&new.tags)?;
         let mut reloaded = Reloaded::default();
@@ -107,13 +114,7 @@ impl NodeSettings {
                 if CHANGEABLE.contains(&name.as_str()) { &mut reloaded.changed } else { &mut reloaded.needs_restart };
             list.push(name);
         }
-        if let (Some(server), Some(tokens)) = (server, tokens)
-            && self.tokens.as_ref() != Some(&tokens)
-        {
-            server.set_tokens(tokens.clone());
-            self.tokens = Some(tokens);
-            reloaded.changed.push(TOKENS.to_owned());
-        }
+        reloaded.changed.extend(has_new_tokens.then(|| TOKENS.to_owned()));
         self.change_certificate(server, &mut reloaded).await;
         self.notice_member_certificate(services, &mut reloaded).await;
         set_log_level(cli.log_level.as_ref());
@@ -137,6 +138,23 @@ impl NodeSettings {
             }
         }
         Ok(reloaded)
+    }
+
+    /// Reads the token file from the path that is in use, because a new path needs a restart. If the file is invalid,
+    /// the tokens that it lacks end all the same.
+    async fn change_tokens(&mut self, args: &NodeArgs, server: Option<&HttpServer>) -> Result<(), CliFailure> {
+        let (Some(server), Some(old)) = (server, self.tokens.clone()) else { return Ok(()) };
+        let http = args.http.clone();
+        let read = move || match http.tokens() {
+            Ok(tokens) => Ok((tokens, Ok(()))),
+            Err(failure) => Ok((http.http_tokens.and_then(|path| old.still_in(&path)), Err(failure))),
+        };
+        let (tokens, result) = self.read_in_time(read).await?;
+        if let Some(tokens) = tokens.filter(|tokens| self.tokens.as_ref() != Some(tokens)) {
+            server.set_tokens(tokens.clone());
+            self.tokens = Some(tokens);
+        }
+        result
     }
 
     /// Waits until it is time to retry what failed at the last reload. Waits forever if nothing failed.
@@ -265,7 +283,7 @@ impl NodeSettings {
 }
 
 /// Reads the settings again, and validates them as a start does. If those that need a restart are as `before`, they are
-/// not checked again: a key file that was removed after the start must not keep a token from being revoked.
+/// not checked again: a key file that was removed after the start must not keep a service from being changed.
 fn load_valid(before: &Values) -> Result<(Cli, MemberSettings), CliFailure> {
     let (cli, settings) = config::load_again()?;
     if let CliCommand::Node(args) | CliCommand::Dev(args) = &cli.command {

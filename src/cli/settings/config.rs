@@ -24,8 +24,10 @@ use super::spelling::variable;
 use super::validate::validate;
 use crate::member::dev::with_default_name;
 use crate::{Cli, CliCommand};
+use tidings_agent_base::services::ServiceDefinition;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::table::ESTIMATE_NOTE;
+use tidings_client::spec::parse_service;
 
 const EXAMPLES: &str = "\
 The configuration file is the one named by --config or TIDINGS_CONFIG. Without these, tidings node takes \
@@ -67,8 +69,11 @@ enum ConfigCommand {
     Check {
         #[command(flatten)]
         file: FileArg,
+        /// Options of `tidings node` to apply, written after `--`
+        #[arg(last = true, value_name = "OPTION")]
+        options: Vec<OsString>,
     },
-    /// Print every setting with its value
+    /// Print every setting with its value, but no check that may hold a secret
     Show {
         #[command(flatten)]
         file: FileArg,
@@ -127,7 +132,7 @@ pub(crate) fn load_again() -> Result<(Cli, MemberSettings), CliFailure> {
 /// The file or the options are invalid.
 pub(crate) fn run(args: &ConfigArgs) -> Result<String, CliFailure> {
     match &args.command {
-        ConfigCommand::Check { file } => check(file),
+        ConfigCommand::Check { file, options } => check(file, options),
         ConfigCommand::Show { file, origin, options } => show(&merge_for_node(file, options)?.0, *origin),
     }
 }
@@ -209,8 +214,8 @@ fn origin(merged: &MergedArguments, id: &str) -> String {
     if origins.is_empty() { DEFAULT.to_owned() } else { origins.join(", ") }
 }
 
-fn check(file: &FileArg) -> Result<String, CliFailure> {
-    let (mut merged, file) = merge_for_node(file, &[])?;
+fn check(file: &FileArg, options: &[OsString]) -> Result<String, CliFailure> {
+    let (mut merged, file) = merge_for_node(file, options)?;
     // Machines often share one file, and get their names from flags.
     let command = Cli::command().mut_subcommand("node", |node| node.mut_args(with_default_name));
     let (cli, member) = typed(&mut merged, command)?;
@@ -290,7 +295,15 @@ fn show(merged: &MergedArguments, has_origin: bool) -> Result<String, CliFailure
 
 fn line(setting: &Arg, matches: &ArgMatches) -> String {
     let key = key(setting);
-    let values = texts(setting, matches);
+    let has_secret = |service: ServiceDefinition| service.checks.iter().any(|check| check.kind.may_hold_secret());
+    let shown = |value: String| {
+        if key == "service" && parse_service(&value).is_ok_and(has_secret) {
+            without_secrets(&key, &value)
+        } else {
+            value
+        }
+    };
+    let values: Vec<_> = texts(setting, matches).into_iter().map(shown).collect();
     let quoted = |value: &String| serde_json::to_string(value).expect("text is always written");
     match values.as_slice() {
         [] => format!("# {key} is not set"),

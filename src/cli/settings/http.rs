@@ -33,7 +33,7 @@ const NACOS_PORT: u16 = 8848;
 pub(crate) struct HttpArgs {
     /// Serve HTTP on this address, such as 127.0.0.1:8500: the API /v2, the API of Consul under /v1, and /metrics
     ///
-    /// Without tokens, every client that can reach the address can read and change everything.
+    /// Without tokens, every client can read and register. Only root and the agent's user can operate the agent.
     /// An address other than loopback needs --http-tokens, --http-cert and --http-key, or --insecure.
     /// Give it twice, or with a comma, to add an address on loopback. That one has the same tokens, but no TLS.
     #[arg(long, env = "TIDINGS_HTTP", value_name = "ADDR", value_delimiter = ',')]
@@ -48,7 +48,7 @@ pub(crate) struct HttpArgs {
     /// SIGHUP reads it again.
     /// The client commands take their own token from --token-file or TIDINGS_HTTP_TOKEN.
     #[arg(long, env = "TIDINGS_HTTP_TOKENS", value_name = "FILE")]
-    http_tokens: Option<PathBuf>,
+    pub(crate) http_tokens: Option<PathBuf>,
 
     /// Use a token file even if other users can read it
     #[arg(long, env = "TIDINGS_ALLOW_READABLE_TOKEN_FILE")]
@@ -113,7 +113,8 @@ pub(crate) struct HttpArgs {
 
     /// Serve xDS on the HTTP port, for Envoy and for gRPC's xds:///SERVICE
     ///
-    /// xDS takes no tokens. It serves only clients on loopback, unless --xds-client-ca is given.
+    /// It serves only clients on loopback, which show a token of --http-tokens as tidings_token in their node's
+    /// metadata. With --xds-client-ca, it serves those with a certificate instead.
     #[arg(long, env = "TIDINGS_XDS")]
     xds: bool,
 

@@ -2,9 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use clap::Command;
+use clap::{Command, CommandFactory as _};
+use tidings::registry::protections;
+use tidings_agent_base::http::config::ConfigEntry;
 
+use super::config::is_default;
 use super::spelling::variable;
+use crate::Cli;
+use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::spec::nearest;
 
 const PREFIX: &str = "TIDINGS_";
@@ -14,8 +19,7 @@ const WITHOUT_FLAG: [&str; 4] = ["KEY", "HTTP_TOKEN", "DEFAULT_OUTPUT", "BOOT_ID
 
 /// A warning for each misspelt variable. It lacks the value, which may be a secret.
 pub(crate) fn variables(tidings: &Command) -> Vec<String> {
-    let mut known = BTreeSet::from(WITHOUT_FLAG);
-    add_known(tidings, &mut known);
+    let known = known(tidings);
     let warning = |name: String| {
         let upper = name.to_ascii_uppercase();
         let meant = format!("{PREFIX}{}", meant_by(upper.strip_prefix(PREFIX)?, &known)?);
@@ -26,6 +30,26 @@ pub(crate) fn variables(tidings: &Command) -> Vec<String> {
     std::env::vars_os().filter_map(|(name, _)| warning(name.into_string().ok()?)).collect()
 }
 
+/// Refuses a variable that was meant for a protection which is off.
+pub(super) fn check_protections(shown: &[ConfigEntry]) -> Result<(), CliFailure> {
+    let tidings = Cli::command();
+    let known = known(&tidings);
+    let is_read = |name: &str| name.strip_prefix(PREFIX).is_some_and(|name| known.contains(name));
+    let is_set = |name: &str| {
+        let key = name.trim_start_matches(PREFIX).to_ascii_lowercase();
+        variable(name).is_some() || (shown.iter().any(|entry| entry.key == key) && !is_default(shown, &key))
+    };
+    protections::check_protections(&protections::variable_names(), is_read, is_set)
+        .map_err(|error| CliFailure::new(Exit::Usage, format!("{} {}", error.variable, error.problem)))
+}
+
+/// The variables of all commands, without their prefix.
+fn known(tidings: &Command) -> BTreeSet<&str> {
+    let mut known = BTreeSet::from(WITHOUT_FLAG);
+    add_known(tidings, &mut known);
+    known
+}
+
 fn add_known<'a>(command: &'a Command, known: &mut BTreeSet<&'a str>) {
     known.extend(command.get_arguments().filter_map(|option| option.get_env()?.to_str()?.strip_prefix(PREFIX)));
     command.get_subcommands().for_each(|command| add_known(command, known));
@@ -33,8 +57,7 @@ fn add_known<'a>(command: &'a Command, known: &mut BTreeSet<&'a str>) {
 
 /// The known name that is nearest, or else the longest with which `name` begins, as `BIND` for `BIND_ADDR`.
 fn meant_by<'a>(name: &str, known: &BTreeSet<&'a str>) -> Option<&'a str> {
-    // Kubernetes sets such variables in every pod for a Service whose name begins with "tidings".
-    if name.split('_').any(|word| word == "PORT") || name.ends_with("SERVICE_HOST") {
+    if protections::is_of_kubernetes(name) {
         return None;
     }
     let beginning = || name.rmatch_indices('_').find_map(|(at, _)| known.get(&name[..at]).copied());

@@ -3,6 +3,7 @@
 
 use clap::builder::ValueParser;
 use clap::{Arg, ArgAction, Command};
+use tidings_agent_base::checks::url;
 
 /// Returns every setting: the arguments of `tidings node` and the global ones.
 pub(crate) fn settings(command: &Command) -> Vec<Arg> {
@@ -45,13 +46,14 @@ pub(crate) fn is_table(setting: &Arg) -> bool {
 }
 
 /// Replaces the parts of a setting that may hold passwords by `...`: the text of a check, which may have secret
-/// headers, and the command of an `exec:` target.
+/// headers, the command of an `exec:` target, and the credentials and query of a URL.
 pub(crate) fn without_secrets(key: &str, value: &str) -> String {
     match value.split_once("check=") {
         Some((before, _)) if key.starts_with("service") => format!("{before}check=..."),
         _ if key == "check" => "...".to_owned(),
         _ => match value.split_once("exec:") {
             Some((before, _)) => format!("{before}exec:..."),
+            None if value.contains("://") && !key.starts_with("service") => url::without_secrets(value),
             None => value.to_owned(),
         },
     }

@@ -16,7 +16,6 @@ use tidings_core::settings::estimate::Estimate;
 use super::config::is_default;
 use super::node_args::NodeArgs;
 use super::setting::{key, settings};
-use super::spelling::variable;
 use crate::CLI_LOG;
 use crate::Cli;
 use tidings_client::exit::{CliFailure, Exit};
@@ -70,9 +69,6 @@ const HAS_EFFECT_WITH: [(&str, &[&str]); 10] = [
     ("allow_readable_token_file", &["http_tokens"]),
 ];
 
-/// Settings whose empty variable gets a warning: a script that fails to fill one in leaves the agent open.
-const PROTECTIONS: [&str; 7] = ["key", "key_file", "identity", "http_tokens", "http_cert", "xds_client_ca", "tls_cert"];
-
 /// Settings in bytes. A number below [`SIZE_LIKELY_MIN`] is probably meant as kilobytes or megabytes.
 const SIZES: [&str; 2] = ["instance_budget", "record_max_bytes"];
 const SIZE_LIKELY_MIN: u64 = 1_025;
@@ -98,6 +94,7 @@ pub(crate) struct ServerPlans {
 /// Checks all settings and reads the files that they name. After this, a start fails only for the state of the machine
 /// or the cluster, such as a port in use. Logs a warning for each setting without effect.
 pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(MemberPlan, ServerPlans), CliFailure> {
+    super::misspelt::check_protections(shown)?;
     check_needs(shown)?;
     check_changeable(args, shown)?;
     args.isolation.fixed_list().map_err(blame(shown, &["fallback"]))?;
@@ -133,7 +130,6 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     check_addresses(args).map_err(blame(shown, &["bind", "http", "dns"]))?;
     check_directories(args).map_err(blame(shown, &["data_dir", "record"]))?;
     warn_of_settings_without_effect(shown);
-    warn_of_empty_protections(shown);
     for slip in likely_slips(shown) {
         tracing::warn!(target: CLI_LOG, "{slip}");
     }
@@ -214,15 +210,6 @@ fn warn_of_settings_without_effect(shown: &[ConfigEntry]) {
                 let from = origin(shown, &entry.key);
                 tracing::warn!(target: CLI_LOG, "{} ({from}) has no effect without {}", entry.key, others.join(" or "));
             }
-        }
-    }
-}
-
-fn warn_of_empty_protections(shown: &[ConfigEntry]) {
-    for key in PROTECTIONS.into_iter().filter(|key| !is_set(shown, key)) {
-        let name = format!("TIDINGS_{}", key.to_ascii_uppercase());
-        if std::env::var_os(&name).is_some() && variable(&name).is_none() {
-            tracing::warn!(target: CLI_LOG, "{name} is empty, so it protects nothing; set it, or remove it");
         }
     }
 }

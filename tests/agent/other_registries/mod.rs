@@ -1,11 +1,13 @@
 //! The APIs of other registries, and xDS, over real sockets. The scripts in `tests/system/clients` use them with real
 //! clients.
 
+mod access;
 mod acknowledged;
 mod late_readers;
 mod limited_tokens;
 mod published;
 mod registries;
+mod removed_tokens;
 mod same_answer;
 mod sources;
 mod watchers;

@@ -161,3 +161,31 @@ def test_a_reboot_loses_no_call_and_neither_does_the_return_from_a_power_cut(hos
     with no_call_is_lost(caller, lookup_every_s=0):
         rebooted.boot()
         finish_start()
+
+
+def test_only_operators_operate_and_an_upgrade_checks_the_settings_first(network):
+    shell(f"mount -t tmpfs tmpfs /run; mkdir {network.dir}/dist")
+    run(ROOT / "tests/system/guides/package.sh", network.binary, network.dir / "dist")
+    host = BootedHost(network, "10.0.0.1")
+    set_up(host, "one")
+    host.run("useradd anna")
+    for user in ("anna", "nobody"):
+        host.run(f"sudo -u {user} tidings register db :5432")
+        for command in ("keys", "maint on", "leave", "forget --unreachable"):
+            assert "use sudo" in host.run(f"! sudo -u {user} tidings {command}")
+    host.run("tidings keys; sudo -u tidings tidings maint on; tidings maint off")
+
+    def pid_after_upgrade():
+        return host.run("dpkg --install dist/*.deb >upgrade.log 2>&1; systemctl show --property MainPID tidings")
+
+    start = "/usr/bin/tidings node --config /etc/tidings/tidings.toml --data-dir /var/lib/tidings"
+    host.run("echo 0123456789abcdef write >tokens; install --owner tidings --mode 600 tokens /etc/tidings")
+    drop_in = "/etc/systemd/system/tidings.service.d/tokens.conf"
+    for lines in ("Environment=TIDINGS_HTTP_TOKENS=", f"ExecStart=\nExecStart={start} --http-tokens "):
+        host.write(drop_in, f"[Service]\n{lines}/etc/tidings/tokens\n")
+        host.run("systemctl daemon-reload; systemctl restart tidings")
+        running = pid_after_upgrade()
+        assert running not in ("MainPID=0\n", pid_after_upgrade())
+        running = host.run("sed -i 's/$/ services=web/' /etc/tidings/tokens; systemctl show --property MainPID tidings")
+        assert pid_after_upgrade() == running
+        assert "line 1 of the tokens" in host.run("cat upgrade.log; cp tokens /etc/tidings")

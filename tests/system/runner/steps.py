@@ -21,6 +21,7 @@ BEHAVIOUR = [
     Step("firewalls", "firewalls and forged packets", 12),
     Step("beside-agent", "members start in any order, and after a new interface"),
     Step("addresses", "the advertised address on all kinds of machines; instances on loopback"),
+    Step("protections", "other users, removed tokens, misspelt variables and secrets"),
     Step("hosts", "SRV records, port mapping, small MTU, IPv6", needs="dnsmasq"),
     Step("real-networks", "bridges, balancers, NAT and slow links"),
     Step("regions", "two regions under calls", 10, "openssl curl"),

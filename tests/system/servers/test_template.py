@@ -239,18 +239,16 @@ def test_resolvers_follow_the_hosts_file(machine):
     assert MADE.read_text().startswith("127.0.0.1 localhost\n")
     options = f"-k --no-resolv --no-hosts --conf-file=/dev/null --user=root --pid-file={pid} --port=5300"
     machine.start("dnsmasq", "dnsmasq", *options.split(), f"--addn-hosts={MADE.resolve()}")
-    assert getent("agent-1") == getent("agent-1.node.tidings") == ["127.0.1.7"]
+    assert (getent("agent-1"), getent("agent-1.node.tidings")) == ([], ["127.0.1.7"])
     assert getent("localhost") == ["127.0.0.1"]
-    wait_for(
-        "dnsmasq has the names", lambda: dig(5300, "agent-1") == dig(5300, "agent-1.node.tidings") == ["127.0.1.7"]
-    )
+    wait_for("dnsmasq has the names", lambda: dig(5300, "agent-1.node.tidings") == ["127.0.1.7"])
 
     before = reloads()
     leaving.terminate()
     wait_for("dnsmasq has forgotten the member that left", lambda: dig(5300, "agent-1.node.tidings") == [])
     assert "agent-1" not in hosts.read_text()
     assert getent("agent-1.node.tidings") == []
-    assert getent("agent-2") == dig(5300, "agent-2.node.tidings") == ["127.0.2.7"]
+    assert getent("agent-2.node.tidings") == dig(5300, "agent-2.node.tidings") == ["127.0.2.7"]
     assert reloads() == before + 1
 
     killed.kill()

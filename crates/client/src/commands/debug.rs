@@ -20,7 +20,7 @@ const HISTORIES_MAX: usize = 50;
 
 /// Write all that the agent knows to a file, for a bug report.
 ///
-/// The file is JSON. It contains names and addresses, but no secrets.
+/// The file is JSON, and only you can read it. It contains names and addresses, but no secrets.
 #[derive(Debug, clap::Args)]
 pub struct DebugArgs {
     #[command(flatten)]
@@ -80,7 +80,10 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
         PathBuf::from(format!("tidings-debug-{member}-{now}.json"))
     });
     let failed = |error| CliFailure::new(Exit::Failed, format!("{}: {error}", path.display()));
-    let mut file = OpenOptions::new().write(true).create_new(true).open(&path).map_err(failed)?;
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let mut file = options.write(true).create_new(true).open(&path).map_err(failed)?;
     let text = format!("{:#}\n", Value::Object(bundle));
     file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(failed)?;
     let done = format!("wrote {} ({} KiB)", path.display(), text.len() / 1_024);

@@ -381,7 +381,7 @@ impl AgentClient {
         let (exit, next) = match status {
             StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => (Exit::Usage, ""),
             StatusCode::UNAUTHORIZED => (Exit::Refused, "; give a token with --token-file or TIDINGS_HTTP_TOKEN"),
-            // The agent refuses the host or the origin of the request. Another token would not help.
+            // The agent refuses the host, the origin or the user of the request. Another token would not help.
             StatusCode::FORBIDDEN if told.as_ref().is_some_and(|told| told.code != "forbidden") => (Exit::Refused, ""),
             StatusCode::FORBIDDEN if message.contains("the policy does not allow") => {
                 (Exit::Refused, "; see tidings policy")

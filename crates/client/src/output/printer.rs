@@ -241,7 +241,7 @@ impl<'a> Printer<'a> {
     pub async fn reloaded(&mut self, reloaded: Result<Reloaded, CliFailure>) -> Result<(), Closed> {
         match reloaded {
             Err(failure) => {
-                let reason = format!("the configuration is invalid, and nothing changed: {failure}");
+                let reason = failure.to_string();
                 tracing::error!("{reason}");
                 self.print_change(&ClusterChange::Error { reason }).await?;
                 self.flush().await

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use tidings_core::grammar::parse_bool;
+use tidings_writes::checks::url::without_secrets;
 use tidings_writes::checks::{
     AliasCheck, Check, CheckError, CheckKind, CommandLine, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
 };
@@ -72,8 +73,11 @@ const KEYS: &[&str] = &[
 /// Why the text of a health check was refused.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CheckSpecError {
-    #[error("the check {text:?} has a quote that does not end")]
-    Quote { text: String },
+    #[error("a check has a quote that does not end")]
+    Quote,
+    /// The rest may be secret, so it is not shown.
+    #[error("the value of {key} has a space, or is followed by an unknown key; quote it, as in 'header=NAME: VALUE'")]
+    Unquoted { key: String },
     #[error("a check must begin with its target, not {text:?}; targets: {TARGETS}")]
     Target { text: String },
     #[error("{word:?} is not key=value; allowed keys of a check: {}", KEYS.join(", "))]
@@ -90,14 +94,21 @@ pub enum CheckSpecError {
 
 /// Parses the text of a health check, and validates the check.
 pub fn parse(text: &str) -> Result<Check, CheckSpecError> {
-    let words = shell_words::split(text).map_err(|_| CheckSpecError::Quote { text: cut(text) })?;
+    let words = shell_words::split(text).map_err(|_| CheckSpecError::Quote)?;
     let Some((target, words)) = words.split_first() else {
         return Err(CheckSpecError::Target { text: String::new() });
     };
     let mut check = Check::new(kind(target)?);
+    let mut secret_key = None;
     for word in words {
-        let (key, value) = word.split_once('=').ok_or_else(|| CheckSpecError::NoValue { word: cut(word) })?;
+        let pair = word.split_once('=');
+        let is_key = |(key, _): (&str, &str)| nearest(key, KEYS.iter().copied()).is_some();
+        if let Some(key) = secret_key.filter(|_| !pair.is_some_and(is_key)) {
+            return Err(CheckSpecError::Unquoted { key });
+        }
+        let (key, value) = pair.ok_or_else(|| CheckSpecError::NoValue { word: cut(word) })?;
         set(&mut check, key, value)?;
+        secret_key = ["header", "body", "payload"].contains(&key).then(|| key.to_owned());
     }
     // Without `warnings=`, the check goes from passing directly to critical.
     if !words.iter().any(|word| word.starts_with("warnings=")) {
@@ -111,7 +122,7 @@ fn kind(target: &str) -> Result<CheckKind, CheckSpecError> {
     if ["http://", "https://"].iter().any(|scheme| target.starts_with(scheme)) {
         return Ok(CheckKind::Http(HttpCheck::new(target)));
     }
-    let unknown = || CheckSpecError::Target { text: cut(target) };
+    let unknown = || CheckSpecError::Target { text: cut(&without_secrets(target)) };
     let (word, rest) = target.split_once(':').filter(|(_, rest)| !rest.is_empty()).ok_or_else(unknown)?;
     let split = || match rest.split_once('/') {
         Some((first, second)) => (first.to_owned(), Some(second.to_owned())),
@@ -131,7 +142,7 @@ fn kind(target: &str) -> Result<CheckKind, CheckSpecError> {
             CheckKind::Alias(AliasCheck { instance, member: Some(member) })
         }
         "exec" => {
-            let words = shell_words::split(rest).map_err(|_| CheckSpecError::Quote { text: cut(rest) })?;
+            let words = shell_words::split(rest).map_err(|_| CheckSpecError::Quote)?;
             let (program, args) = words.split_first().ok_or_else(unknown)?;
             CheckKind::Command(CommandLine { program: program.clone(), args: args.to_vec() })
         }
@@ -170,7 +181,7 @@ fn set_of_kind(kind: &mut CheckKind, key: &str, value: &str) -> Result<(), Check
         (CheckKind::Http(http), "body") => http.body = value.to_owned(),
         (CheckKind::Http(http), "redirects") => http.follows_redirects = is_on(key, value)?,
         (CheckKind::Http(http), "header") => {
-            let wrong = || refuse(key, value, "allowed is NAME: VALUE");
+            let wrong = || refuse(key, "...", "allowed is NAME: VALUE");
             let (name, value) = value.split_once(':').ok_or_else(wrong)?;
             http.headers.entry(name.trim().to_owned()).or_default().push(value.trim().to_owned());
         }

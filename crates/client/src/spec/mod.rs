@@ -65,6 +65,9 @@ pub enum SpecError {
     NoPort { text: String },
     #[error("unknown key {key:?}{}; allowed: {}", did_you_mean(.key), KEYS.join(", "))]
     UnknownKey { key: String },
+    /// The rest may be secret, so it is not shown.
+    #[error("a comma after a check is followed by no known key; write \\, for a comma in a check")]
+    CommaInCheck,
     #[error("{key} is given twice; only tag and check may be repeated")]
     Twice { key: String },
     #[error("{key} is missing; name and addr are required")]
@@ -355,6 +358,13 @@ fn read_pairs(parts: Vec<SpecPart>) -> Result<Vec<(SpecKey, String)>, SpecError>
     let mut seen = BTreeSet::new();
     let mut pairs = Vec::new();
     for SpecPart { text, key_end } in parts {
+        let is_key = |end: usize| SpecKey::parse(text[..end].trim_start()).is_ok();
+        let is_near_key = |end: usize| !did_you_mean(text[..end].trim_start()).is_empty();
+        if matches!(pairs.last(), Some((SpecKey::Check, _)))
+            && !key_end.is_some_and(|end| is_key(end) || is_near_key(end))
+        {
+            return Err(SpecError::CommaInCheck);
+        }
         let key_end = key_end.ok_or_else(|| SpecError::NoValue { part: cut(&text) })?;
         let key = text[..key_end].trim_start();
         let value = &text[key_end + 1..];

@@ -1,5 +1,5 @@
 //! What a member takes from its process and its machine: clocks, timers, descriptors, random bytes, signals, commands,
-//! panics, network interfaces and listen queues.
+//! panics, network interfaces, listen queues and the owners of sockets.
 
 pub(crate) mod clock;
 pub mod command;
@@ -10,6 +10,8 @@ mod netlink;
 pub mod panics;
 pub(crate) mod random;
 pub mod signals;
+mod sock_diag;
+pub mod socket_owner;
 pub(crate) mod tcp_backlog;
 pub(crate) mod ticks;
 pub(crate) mod timer;

@@ -1,11 +1,10 @@
-//! The TCP connections of this machine that wait for their server, from Linux's `sock_diag` (see `sock_diag(7)`).
-//!
-//! `/proc/net/tcp` has the same facts, but takes seconds to read on a machine with many connections.
+//! The TCP connections of this machine that wait for their server.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::netlink::{dump, field};
+use super::netlink::field;
+use super::sock_diag::{ESTABLISHED, INODE_AT, PORT_AT, each_socket};
 
 /// How a connection waits for its server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,43 +18,20 @@ pub(crate) enum Waiting {
 /// Waiting connections, by the number that the kernel has for each.
 pub(crate) type Backlog = BTreeMap<u64, Waiting>;
 
-const AF_INET: u8 = 2;
-const AF_INET6: u8 = 10;
-const NETLINK_SOCK_DIAG: i32 = 4;
-const SOCK_DIAG_BY_FAMILY: u16 = 20;
-const IPPROTO_TCP: u8 = 6;
-const ESTABLISHED: u8 = 1;
 const CLOSE_WAIT: u8 = 8;
-
-/// The size of `inet_diag_req_v2`.
-const REQUEST_BYTES: usize = 56;
 
 /// Offsets in `inet_diag_msg`.
 const STATE_AT: usize = 1;
-const PORT_AT: usize = 4;
 const COOKIE_AT: usize = 44;
 const UNREAD_AT: usize = 56;
-const INODE_AT: usize = 68;
 
 /// The connections that wait at these local ports. This blocks for about a millisecond.
 pub(crate) fn read(ports: &BTreeSet<u16>) -> io::Result<Backlog> {
     let mut backlog = Backlog::new();
-    for family in [AF_INET, AF_INET6] {
-        let add = |message: &[u8]| backlog.extend(waiting_connection(message, ports));
-        dump(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, &request(family, ports), add)?;
-    }
-    Ok(backlog)
-}
-
-fn request(family: u8, ports: &BTreeSet<u16>) -> Vec<u8> {
-    // The kernel can select one port. Zero stands for all.
+    // The kernel can select only one port.
     let port = ports.first().copied().filter(|_| ports.len() == 1).unwrap_or(0);
-    let states: u32 = 1 << ESTABLISHED | 1 << CLOSE_WAIT;
-    let mut bytes = vec![family, IPPROTO_TCP, 0, 0];
-    bytes.extend(states.to_ne_bytes());
-    bytes.extend(port.to_be_bytes());
-    bytes.resize(REQUEST_BYTES, 0);
-    bytes
+    each_socket(&[ESTABLISHED, CLOSE_WAIT], port, |socket| backlog.extend(waiting_connection(socket, ports)))?;
+    Ok(backlog)
 }
 
 fn waiting_connection(message: &[u8], ports: &BTreeSet<u16>) -> Option<(u64, Waiting)> {

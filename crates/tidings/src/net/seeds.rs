@@ -147,9 +147,10 @@ async fn resolve_all(join: &[Target], each_max: Duration) -> (ResolvedSeeds, BTr
                     resolved.failures.iter_mut().for_each(|failure| *failure = target.partial_failure(failure));
                     resolved
                 }
-                Err(cause) => {
-                    ResolvedTarget { addrs: Vec::new(), failures: vec![format!("cannot resolve {target}: {cause}")] }
-                }
+                Err(cause) => ResolvedTarget {
+                    addrs: Vec::new(),
+                    failures: vec![format!("cannot resolve {}: {cause}", target.shown())],
+                },
             }
         });
     }

@@ -91,6 +91,14 @@ impl fmt::Display for Target {
 }
 
 impl Target {
+    /// The target for a message. It lacks the arguments of a command, which may hold a secret.
+    pub(crate) fn shown(&self) -> String {
+        match self {
+            Self::Command(words) if words.len() > 1 => format!("exec:{} ...", words[0]),
+            other => other.to_string(),
+        }
+    }
+
     /// Splits a list of targets at its commas, spaces and line ends, and checks each. The path of a `file:` target may
     /// contain spaces. An `exec:` target extends to the end, because a command may contain commas too.
     ///
@@ -147,7 +155,7 @@ impl Target {
     }
 
     pub(super) fn partial_failure(&self, failure: &str) -> String {
-        format!("cannot resolve {failure}; the rest of {self} is used")
+        format!("cannot resolve {failure}; the rest of {} is used", self.shown())
     }
 }
 

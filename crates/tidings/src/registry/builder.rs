@@ -478,6 +478,11 @@ pub enum StartError {
 tidings_core::debug_as_message!(StartError);
 
 pub(super) fn targets_text(join: &[String]) -> String {
+    let shown = |text: &String| match text.parse() {
+        Ok(command @ Target::Command(_)) => command.shown(),
+        _ => text.clone(),
+    };
+    let join: Vec<_> = join.iter().map(shown).collect();
     if join.is_empty() { "its saved members (no join target is set)".to_owned() } else { format!("any of {join:?}") }
 }
 

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use super::protections::{check_protections, variable_names};
 use super::protocol::{ProtocolChoice, ProtocolLayer};
 use super::{
     Builder, ClusterKey, JoinPolicy, JoinPolicyKind, MemberOptions, ParentMember, PemFiles, Plaintext, StartError,
@@ -60,7 +61,8 @@ impl Builder {
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
     ///
     /// # Errors
-    /// A variable has a wrong value, names a key file that cannot be used, or needs another variable.
+    /// A variable has a wrong value, names a key file that cannot be used, or needs another variable. Or that of a
+    /// key, an identity or another protection is empty or misspelt, so that the protection would be off.
     pub fn from_env() -> Result<Self, EnvError> {
         Self::from_env_with(&BTreeMap::new())
     }
@@ -84,13 +86,22 @@ impl Builder {
             given.get(name).or_else(|| copy.get(name)).map_or_else(|| variable(name), |value| Some(value.trim().into()))
         };
         let parent = ParentMember::read(&stated).map_err(|problem| refused(ParentMember::VARIABLE, problem))?;
+        let setting = |name: &str| parent.as_ref().map_or_else(|| stated(name), |parent| parent.setting(name, &stated));
         let read = |name: &str| {
             known.borrow_mut().insert(name.to_owned());
-            parent.as_ref().map_or_else(|| stated(name), |parent| parent.setting(name, &stated))
+            setting(name)
         };
         let builder = Variables(&read).builder();
         let known = known.into_inner();
         super::misspelt::warn_of_variables(&known);
+        if builder.is_ok() {
+            let mut variables = variable_names();
+            variables.extend(copy.iter().map(|(name, value)| (name.clone(), !value.trim().is_empty())));
+            variables.retain(|name, _| !given.contains_key(name));
+            let is_read = |name: &str| known.contains(name);
+            let is_set = |name: &str| setting(name).is_some_and(|value| !value.is_empty());
+            check_protections(&variables, is_read, is_set)?;
+        }
         match given.keys().find(|name| !known.contains(*name)).filter(|_| builder.is_ok()) {
             Some(name) => {
                 let meant = super::misspelt::meant_by(name, &known).map(|meant| format!("; did you mean {meant}?"));

@@ -16,17 +16,19 @@ pub(super) fn warn_of_variables(known: &BTreeSet<String>) {
 
 pub(super) fn meant_by<'a>(name: &str, known: &'a BTreeSet<String>) -> Option<&'a str> {
     let upper = name.to_ascii_uppercase();
-    let is_near = |one: &&String| is_within_one_error(upper.as_bytes(), one.as_bytes());
+    let is_near = |one: &&String| is_within_errors(upper.as_bytes(), one.as_bytes(), 1);
     known.iter().find(is_near).filter(|_| !known.contains(name)).map(String::as_str)
 }
 
 /// An error is a missing, a further or a wrong character, or two swapped ones.
-fn is_within_one_error(a: &[u8], b: &[u8]) -> bool {
-    match (a, b) {
-        ([x, a @ ..], [y, b @ ..]) | ([a @ .., x], [b @ .., y]) if x == y => is_within_one_error(a, b),
-        ([first, second], _) => b == [*second, *first],
-        _ => a.len() <= 1 && b.len() <= 1,
+pub(super) fn is_within_errors(a: &[u8], b: &[u8], errors: usize) -> bool {
+    let ([x, a_rest @ ..], [y, b_rest @ ..]) = (a, b) else { return a.len() + b.len() <= errors };
+    if x == y {
+        return is_within_errors(a_rest, b_rest, errors);
     }
+    let swapped = a_rest.strip_prefix(&[*y]).zip(b_rest.strip_prefix(&[*x]));
+    let mut rests = [(a_rest, b), (a, b_rest), (a_rest, b_rest)].into_iter().chain(swapped);
+    errors > 0 && rests.any(|(a, b)| is_within_errors(a, b, errors - 1))
 }
 
 #[cfg(test)]

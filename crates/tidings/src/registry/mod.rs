@@ -24,6 +24,8 @@ mod metrics;
 mod misspelt;
 mod options;
 mod parent;
+#[doc(hidden)]
+pub mod protections;
 mod protocol;
 mod registration;
 mod restart;

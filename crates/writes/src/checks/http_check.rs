@@ -1,13 +1,12 @@
 //! The request that an HTTP check sends.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use super::error::{check_bytes, check_parts};
-use super::url::{CheckUrl, without_user};
+use super::url::{CheckUrl, without_secrets};
 use super::{CHECK_TEXT_BYTES_MAX, CheckError, TlsVerification};
 
 /// The request of an HTTP check. The `Debug` output contains no secrets.
@@ -28,10 +27,9 @@ pub struct HttpCheck {
     /// Whether the check follows redirections, up to ten. If false, a redirection makes the check critical. True by
     /// default.
     ///
-    /// A redirection to another scheme, host or port leads to another server. As with curl, that server does not get
-    /// the user and password of the URL, nor the headers `Authorization`, `Cookie`, `Proxy-Authorization` and `Host`.
-    /// The other server does get the remaining headers and the body. A user and password in the redirection itself are
-    /// ignored.
+    /// A redirection to another scheme, host or port leads to another server. That server gets neither the user, the
+    /// password and the query values of the URL, nor the headers and the body. A user and password in the redirection
+    /// itself are ignored.
     #[serde(default = "default_follows_redirects")]
     pub follows_redirects: bool,
     /// How the certificate of an HTTPS server is verified.
@@ -52,15 +50,15 @@ impl HttpCheck {
         }
     }
 
-    /// Returns the URL for display, without user and password.
-    pub fn url_without_user(&self) -> Cow<'_, str> {
-        without_user(&self.url)
+    /// Returns the URL for display, without user, password and the values of its query.
+    pub fn shown_url(&self) -> String {
+        without_secrets(&self.url)
     }
 
     pub(super) fn check(&self) -> Result<(), CheckError> {
         check_bytes("url", &self.url, CHECK_TEXT_BYTES_MAX)?;
         if let Err(fault) = CheckUrl::parse(&self.url) {
-            let value = self.url_without_user().chars().take(64).collect();
+            let value = self.shown_url().chars().take(64).collect();
             return Err(CheckError::Value { what: "url", value, allowed: fault.allowed() });
         }
         let is_token = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c);
@@ -89,7 +87,7 @@ impl HttpCheck {
 impl fmt::Debug for HttpCheck {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Http")
-            .field("url", &self.url_without_user())
+            .field("url", &self.shown_url())
             .field("method", &self.method)
             .field("headers", &self.headers.keys())
             .field("body_bytes", &self.body.len())
@@ -117,18 +115,18 @@ mod tests {
     #[test]
     fn a_password_in_an_address_is_never_shown() {
         for (url, shown) in [
-            ("http://user:secret@h:80/a?b", "http://...@h:80/a?b"),
+            ("http://user:secret@h:80/a?b", "http://...@h:80/a?..."),
             ("https://secret@h", "https://...@h"),
             ("http://a:secret@b:secret@h/x@y", "http://...@h/x@y"),
             ("http://h/a@b", "http://h/a@b"),
-            ("http://h?to=a@b", "http://h?to=a@b"),
+            ("http://h?to=a@b&c2VjcmV0==#x", "http://h?to=...&..."),
             ("user:secret@h", "...@h"),
             ("//user:secret@h", "//...@h"),
             ("http://user:sec/ret@h/", "http://...@h/"),
             ("/a@b", "/a@b"),
             ("no address", "no address"),
         ] {
-            assert_eq!(without_user(url), shown);
+            assert_eq!(without_secrets(url), shown);
         }
         let mut http = HttpCheck::new("http://user:secret@h/");
         http.headers.insert("Authorization".into(), vec!["Bearer secret".into()]);

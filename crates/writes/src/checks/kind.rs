@@ -84,6 +84,15 @@ impl CheckKind {
         !matches!(self, Self::Command(_) | Self::Function(_))
     }
 
+    /// Whether the request has credentials, a query, headers or a body.
+    pub fn may_hold_secret(&self) -> bool {
+        match self {
+            Self::Http(http) => http.shown_url() != http.url || !http.headers.is_empty() || !http.body.is_empty(),
+            Self::Udp(udp) => !udp.payload.is_empty(),
+            _ => false,
+        }
+    }
+
     pub(super) fn check(&self) -> Result<(), CheckError> {
         match self {
             Self::Ttl { ttl } => check_span("ttl", *ttl),

@@ -6,6 +6,7 @@ mod http_check;
 mod kind;
 mod level_tracker;
 mod outcome;
+pub mod secrets;
 pub mod url;
 
 use std::future::Future;

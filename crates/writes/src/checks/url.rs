@@ -90,8 +90,24 @@ impl CheckUrl {
         utf8_percent_encode(&format!("{path}{query}"), ESCAPED_IN_REQUESTS).to_string()
     }
 
+    /// The parts of the query, still escaped.
+    pub fn parameters(&self) -> impl Iterator<Item = &str> {
+        self.query.iter().flat_map(|query| query.split('&'))
+    }
+
+    /// Keeps only these parts of the query.
+    pub fn retain_parameters(&mut self, is_kept: impl FnMut(&&str) -> bool) {
+        let kept: Vec<_> = self.parameters().filter(is_kept).collect();
+        self.query = (!kept.is_empty()).then(|| kept.join("&"));
+    }
+
+    /// The value of the header `Authorization` for the user and password.
+    pub fn basic_authorization(&self) -> Option<String> {
+        Some(format!("Basic {}", data_encoding::BASE64.encode(&self.credentials()?)))
+    }
+
     /// `USER:PASSWORD` without escapes, as basic authentication sends it.
-    pub fn credentials(&self) -> Option<Vec<u8>> {
+    pub(super) fn credentials(&self) -> Option<Vec<u8>> {
         let user = self.user.as_deref()?;
         let missing_colon = (!user.contains(':')).then_some(b':');
         Some(percent_decode_str(user).chain(missing_colon).collect())
@@ -105,8 +121,19 @@ impl UrlOrigin {
     }
 }
 
-/// Replaces the user and password in a URL by three dots.
-pub fn without_user(url: &str) -> Cow<'_, str> {
+/// Replaces the user, the password and the values of the query in a URL by three dots.
+pub fn without_secrets(url: &str) -> String {
+    let url = without_user(url);
+    let (front, Some(query)) = split(split(&url, '#').0, '?') else { return url.into_owned() };
+    let hidden = |pair: &str| match pair.split_once('=') {
+        // A token in Base64 may end with its padding.
+        Some((name, value)) if !value.trim_matches('=').is_empty() => format!("{name}=..."),
+        _ => "...".to_owned(),
+    };
+    format!("{front}?{}", query.split('&').map(hidden).collect::<Vec<_>>().join("&"))
+}
+
+fn without_user(url: &str) -> Cow<'_, str> {
     let start = if url.starts_with("//") { 2 } else { url.find("://").map_or(0, |colon| colon + 3) };
     let (scheme, rest) = url.split_at(start);
     let authority = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];
@@ -234,7 +261,7 @@ mod tests {
 
         #[test]
         fn a_request_holds_the_target_of_any_redirection(location in "(http:|//|\\.\\.|[/:@?#%. ]|[ -~]|\\PC){0,20}") {
-            let _ = without_user(&location);
+            let _ = without_secrets(&location);
             if let Ok(url) = CheckUrl::parse("http://a/b").expect("it is a URL").resolve(&location) {
                 prop_assert!(url.request_target().parse::<http::Uri>().is_ok(), "{}", url.request_target());
             }

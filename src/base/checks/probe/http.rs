@@ -2,25 +2,24 @@
 //! connection, as a new client would.
 
 use bytes::Bytes;
-use hyper::header::{AUTHORIZATION, COOKIE, HOST, HeaderName, HeaderValue, LOCATION, PROXY_AUTHORIZATION};
+use hyper::header::{AUTHORIZATION, HeaderName, HeaderValue, LOCATION};
 use hyper::{Method, Request, StatusCode};
 
 use super::{NotRun, RunError, connect};
-use crate::checks::url::{CheckUrl, UrlOrigin};
-use crate::checks::{CheckOutcome, HttpCheck, OUTPUT_BYTES_MAX, without_user};
+use crate::checks::secrets::CheckSecrets;
+use crate::checks::url::{CheckUrl, UrlOrigin, without_secrets};
+use crate::checks::{CheckOutcome, HttpCheck, OUTPUT_BYTES_MAX};
+use crate::http::local_user::CHECK_HEADER;
 use tidings_client::connector::{self, HTTP1, ResponseBody};
 
 /// The maximum number of redirections that one run follows.
 const REDIRECTS_MAX: usize = 10;
 
-/// Headers that are not sent to another server after a redirection. curl leaves out the same ones.
-const CREDENTIAL_HEADERS: [HeaderName; 4] = [AUTHORIZATION, COOKIE, PROXY_AUTHORIZATION, HOST];
-
 pub(super) async fn probe(http: &HttpCheck) -> Result<CheckOutcome, NotRun> {
-    let (method, url) = (&http.method, http.url_without_user());
+    let (method, url) = (&http.method, http.shown_url());
     match follow(http).await {
         Ok((status, body)) => {
-            let output = format!("HTTP {method} {url}: {status} Output: {}", String::from_utf8_lossy(&body));
+            let output = format!("HTTP {method} {url}: {status} Output: {body}");
             Ok(match status {
                 StatusCode::TOO_MANY_REQUESTS => CheckOutcome::warning(output),
                 status if status.is_success() => CheckOutcome::passing(output),
@@ -32,17 +31,23 @@ pub(super) async fn probe(http: &HttpCheck) -> Result<CheckOutcome, NotRun> {
 }
 
 /// Sends the request and follows redirections. Returns the status and the start of the body of the last response.
-async fn follow(http: &HttpCheck) -> Result<(StatusCode, Vec<u8>), RunError> {
+async fn follow(http: &HttpCheck) -> Result<(StatusCode, String), RunError> {
     let first = CheckUrl::parse(&http.url).map_err(|fault| format!("the target is not {}", fault.allowed()))?;
     let mut method = Method::from_bytes(http.method.as_bytes()).map_err(|error| error.to_string())?;
+    let secrets = CheckSecrets::of(http, &first);
     let mut url = first.clone();
     for _ in 0..=REDIRECTS_MAX {
         let request = request(http, &url, &method, &first)?;
         let (status, location, body) = exchange(http, &url.origin, request).await?;
         let Some(location) = location.filter(|_| http.follows_redirects && is_redirect(status)) else {
-            return Ok((status, body));
+            return Ok((status, secrets.hidden_in(body)));
         };
-        url = url.resolve(&location).map_err(|_| format!("{status} leads nowhere: {:?}", without_user(&location)))?;
+        let nowhere = |_| secrets.hidden_in(format!("{status} leads nowhere: {:?}", without_secrets(&location)));
+        url = url.resolve(&location).map_err(nowhere)?;
+        if url.origin != first.origin {
+            // Many servers repeat the query in their redirection.
+            url.retain_parameters(|pair| !secrets.are_in(pair) && !first.parameters().any(|own| own == *pair));
+        }
         // As in Go, and so in Consul.
         let keeps_method = matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
         if !keeps_method && method != Method::HEAD {
@@ -57,11 +62,11 @@ fn is_redirect(status: StatusCode) -> bool {
 }
 
 /// Builds the request for `url`. If `url` is on another server than the `first` address, the request contains neither
-/// the credentials nor the headers of [`CREDENTIAL_HEADERS`].
+/// the credentials, nor the headers, nor the body of the check.
 fn request(http: &HttpCheck, url: &CheckUrl, method: &Method, first: &CheckUrl) -> Result<Request<Bytes>, String> {
     let is_for_us = url.origin == first.origin;
-    let body = if *method == Method::GET && http.method != "GET" { Bytes::new() } else { http.body.clone().into() };
-    let mut request = Request::new(body);
+    let has_body = is_for_us && method.as_str() == http.method;
+    let mut request = Request::new(if has_body { http.body.clone().into() } else { Bytes::new() });
     *request.method_mut() = method.clone();
     *request.uri_mut() = url.request_target().parse().map_err(|error| format!("the path is invalid: {error}"))?;
     let headers = request.headers_mut();
@@ -69,15 +74,11 @@ fn request(http: &HttpCheck, url: &CheckUrl, method: &Method, first: &CheckUrl) 
     headers.insert("host", text(&url.origin.host_header())?);
     headers.insert("user-agent", HeaderValue::from_static(concat!("tidings/", env!("CARGO_PKG_VERSION"))));
     headers.insert("accept", HeaderValue::from_static("text/plain, text/*, */*"));
-    if let Some(credentials) = first.credentials().filter(|_| is_for_us) {
-        let credentials = data_encoding::BASE64.encode(&credentials);
-        headers.insert(AUTHORIZATION, text(&format!("Basic {credentials}"))?);
+    if let Some(authorization) = first.basic_authorization().filter(|_| is_for_us) {
+        headers.insert(AUTHORIZATION, text(&authorization)?);
     }
-    for (name, values) in &http.headers {
+    for (name, values) in http.headers.iter().filter(|_| is_for_us) {
         let name: HeaderName = name.parse().map_err(|error| format!("header {name:?}: {error}"))?;
-        if !is_for_us && CREDENTIAL_HEADERS.contains(&name) {
-            continue;
-        }
         headers.remove(&name);
         for value in values {
             headers.append(&name, text(value)?);
@@ -85,10 +86,11 @@ fn request(http: &HttpCheck, url: &CheckUrl, method: &Method, first: &CheckUrl) 
     }
     // Each run opens its own connection, so the server need not keep this connection open.
     headers.insert("connection", HeaderValue::from_static("close"));
+    headers.insert(CHECK_HEADER, HeaderValue::from_static("1"));
     Ok(request)
 }
 
-type HttpCheckResponse = (StatusCode, Option<String>, Vec<u8>);
+type HttpCheckResponse = (StatusCode, Option<String>, String);
 
 async fn exchange(http: &HttpCheck, to: &UrlOrigin, request: Request<Bytes>) -> Result<HttpCheckResponse, RunError> {
     let stream = connect(&to.host, to.port, to.is_tls.then_some(&http.tls), HTTP1).await?;
@@ -101,7 +103,7 @@ async fn exchange(http: &HttpCheck, to: &UrlOrigin, request: Request<Bytes>) -> 
 /// Reads at most [`OUTPUT_BYTES_MAX`] bytes of the body. Does not wait for the rest.
 ///
 /// An error only ends the body, because the status decides. Many servers close TLS without `close_notify`.
-async fn read_start(mut response: ResponseBody) -> Vec<u8> {
+async fn read_start(mut response: ResponseBody) -> String {
     let mut body = Vec::new();
     while let Ok(Some(data)) = response.piece().await {
         body.extend_from_slice(&data[..data.len().min(OUTPUT_BYTES_MAX - body.len())]);
@@ -109,7 +111,7 @@ async fn read_start(mut response: ResponseBody) -> Vec<u8> {
             break;
         }
     }
-    body
+    String::from_utf8_lossy(&body).into_owned()
 }
 
 fn with_cause(error: &dyn std::error::Error) -> String {
@@ -125,6 +127,7 @@ mod tests {
         let mut http = HttpCheck::new("http://user:secret@h/");
         http.headers.insert("Authorization".into(), vec!["Bearer x".into()]);
         http.headers.insert("X-Mine".into(), vec!["1".into(), "2".into()]);
+        http.body = "secret".into();
         let first = CheckUrl::parse(&http.url).unwrap();
         let to =
             |http: &HttpCheck, uri: &str| request(http, &first.resolve(uri).unwrap(), &Method::GET, &first).unwrap();
@@ -136,7 +139,7 @@ mod tests {
         for other in ["http://other/", "https://h/", "http://h:8080/", "http://thief:x@other/", "//other/"] {
             let other = to(&http, other);
             assert!(!other.headers().contains_key("authorization"), "{other:?}");
-            assert_eq!(other.headers().get_all("x-mine").iter().count(), 2);
+            assert!(!other.headers().contains_key("x-mine") && other.body().is_empty(), "{other:?}");
         }
         assert!(to(&http, "http://H:80/there").headers().contains_key("authorization"), "the same, written otherwise");
         http.headers.remove("Authorization");

@@ -148,7 +148,7 @@ const UDP_SLACK: Duration = Duration::from_millis(50);
 
 fn describe_target(kind: &CheckKind) -> String {
     match kind {
-        CheckKind::Http(http) => format!("HTTP {} {}", http.method, http.url_without_user()),
+        CheckKind::Http(http) => format!("HTTP {} {}", http.method, http.shown_url()),
         CheckKind::Tcp { addr } => format!("TCP connect {addr}"),
         CheckKind::Udp(udp) => format!("UDP {}", udp.addr),
         CheckKind::Grpc(grpc) => format!("gRPC {}", grpc.addr),

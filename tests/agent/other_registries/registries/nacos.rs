@@ -30,7 +30,7 @@ impl Agent {
 /// A client over gRPC. Dropping it ends its stream.
 pub(crate) struct NacosClient {
     channel: Channel,
-    pushes: Streaming<NacosPayload>,
+    pub(crate) pushes: Streaming<NacosPayload>,
     _receipts: mpsc::Sender<NacosPayload>,
 }
 
@@ -39,6 +39,10 @@ impl NacosClient {
         let addr = agent.http.nacos_addr().unwrap();
         let channel =
             Channel::from_shared(format!("http://{}:{}", addr.ip(), addr.port() + 1_000)).unwrap().connect_lazy();
+        Self::over(channel).await
+    }
+
+    pub(crate) async fn over(channel: Channel) -> Self {
         let (receipts, sent) = mpsc::channel(1);
         let pushes =
             stream_at(&channel, "", "/BiRequestStream/requestBiStream", ReceiverStream::new(sent)).await.unwrap();

@@ -5,6 +5,7 @@ mod agent_view;
 mod atomic_file;
 mod command;
 mod file_check;
+mod foreign_text;
 mod names;
 mod reads;
 mod render;

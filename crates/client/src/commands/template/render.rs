@@ -13,6 +13,7 @@ use tidings_core::collect::CollectTree as _;
 use tidings_core::text_file::{TextFileError, read_text_file};
 use tidings_core::view::scope::LookupScope;
 
+use super::foreign_text::{Pass, TrialPrints, escape_prints};
 use super::names;
 use super::template_data::{TemplateData, TemplateInstance};
 
@@ -74,12 +75,25 @@ pub(super) fn read_source(path: &Path) -> Result<String, RenderError> {
 
 /// Checks that the template has no syntax error.
 pub(super) fn check(path: &Path, source: String) -> Result<(), RenderError> {
-    prepared(path, source, &Arc::default()).map(drop)
+    prepared(path, source, &Arc::default(), Pass::Final).map(drop)
 }
 
 /// Renders the template. The same template and the same view give the same bytes.
 pub(super) fn render(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<Vec<u8>, RenderError> {
-    let environment = prepared(path, source, scene)?;
+    let mut environment = prepared(path, source.clone(), scene, Pass::Final)?;
+    let mut trial = prepared(path, source, scene, Pass::Trial)?;
+    let of = Arc::clone(scene);
+    escape_prints(&mut environment, move || {
+        let prints = TrialPrints::default();
+        prints.record(&mut trial);
+        // The final pass reports the errors of the template.
+        let _ = output_of(Path::new(""), &trial, &of);
+        prints
+    });
+    output_of(path, &environment, scene)
+}
+
+fn output_of(path: &Path, environment: &Environment<'_>, scene: &TemplateData) -> Result<Vec<u8>, RenderError> {
     let template = environment.get_template(MAIN).map_err(|error| RenderError::of(path, &error))?;
     let mut rendered = BoundedBuffer(Vec::new());
     let seen = context! {
@@ -100,7 +114,12 @@ pub(super) fn render(path: &Path, source: String, scene: &Arc<TemplateData>) -> 
 /// The name of the main template. Included templates have the names of their files.
 const MAIN: &str = "<template>";
 
-fn prepared(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<Environment<'static>, RenderError> {
+fn prepared(
+    path: &Path,
+    source: String,
+    scene: &Arc<TemplateData>,
+    pass: Pass,
+) -> Result<Environment<'static>, RenderError> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_auto_escape_callback(|_| AutoEscape::None);
@@ -110,7 +129,7 @@ fn prepared(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<En
     environment.set_fuel(Some(STEPS_MAX));
     let folder = path.parent().map(Path::to_owned).unwrap_or_default();
     environment.set_loader(move |name| include(&folder, name));
-    add_functions(&mut environment, scene);
+    add_functions(&mut environment, scene, pass);
     names::add_filters(&mut environment);
     environment.add_template_owned(MAIN, source).map_err(|error| RenderError::of(path, &error))?;
     Ok(environment)
@@ -129,32 +148,34 @@ fn include(folder: &Path, name: &str) -> Result<Option<String>, Error> {
     }
 }
 
-fn add_functions(environment: &mut Environment<'static>, scene: &Arc<TemplateData>) {
+fn add_functions(environment: &mut Environment<'static>, scene: &Arc<TemplateData>, pass: Pass) {
     let of = Arc::clone(scene);
-    environment.add_function("instances", move |service: Option<String>, more: Kwargs| instances(&of, service, &more));
+    environment.add_function("instances", move |service: Option<String>, more: Kwargs| {
+        instances(&of, service, &more, pass).map(|found| pass.foreign(found))
+    });
     let of = Arc::clone(scene);
     environment.add_function("services", move |more: Kwargs| {
-        let (tag, scope): (Option<String>, _) = (more.get("tag")?, scope(&more)?);
+        let (tag, scope) = (text(&more, "tag", pass)?, scope(&more, pass)?);
         more.assert_all_used()?;
         let services = of.services(&scope);
         let wanted = services.values().filter(|service| tag.as_ref().is_none_or(|tag| service.tags.contains(tag)));
-        Ok::<_, Error>(wanted.map(value).collect::<Value>())
+        Ok::<_, Error>(pass.foreign(wanted.map(value).collect()))
     });
     let of = Arc::clone(scene);
     environment.add_function("members", move |more: Kwargs| {
-        let (state, zone): (Option<String>, Option<String>) = (more.get("state")?, more.get("zone")?);
+        let (state, zone) = (text(&more, "state", pass)?, text(&more, "zone", pass)?);
         more.assert_all_used()?;
         let wanted = of.members.iter().filter(|member| {
             state.as_ref().is_none_or(|state| member.state == *state)
                 && zone.as_ref().is_none_or(|zone| member.zone == *zone)
         });
-        Ok::<_, Error>(wanted.map(value).collect::<Value>())
+        Ok::<_, Error>(pass.foreign(wanted.map(value).collect()))
     });
     let of = Arc::clone(scene);
     environment.add_function("zones", move || {
         let zones: std::collections::BTreeSet<&str> =
             of.members.iter().map(|member| member.zone.as_str()).collect_tree();
-        zones.into_iter().filter(|zone| !zone.is_empty()).map(Value::from).collect::<Value>()
+        pass.foreign(zones.into_iter().filter(|zone| !zone.is_empty()).map(Value::from).collect())
     });
     environment.add_function("env", |name: String, more: Kwargs| {
         let default: Option<String> = more.get("default")?;
@@ -183,19 +204,23 @@ fn resolve(scene: &TemplateData, instance: &Value) -> Result<Value, Error> {
 }
 
 /// Reads the arguments `namespace` and `group` of a template function.
-fn scope(more: &Kwargs) -> Result<LookupScope, Error> {
-    let (namespace, group) = (more.get::<Option<&str>>("namespace")?, more.get::<Option<&str>>("group")?);
-    Ok(LookupScope::of(namespace, group))
+fn scope(more: &Kwargs, pass: Pass) -> Result<LookupScope, Error> {
+    Ok(LookupScope::of(text(more, "namespace", pass)?.as_deref(), text(more, "group", pass)?.as_deref()))
+}
+
+fn text(more: &Kwargs, name: &str, pass: Pass) -> Result<Option<String>, Error> {
+    Ok(more.get::<Option<String>>(name)?.map(|text| pass.real(&text)))
 }
 
 /// The template function `instances`. `tag` is one tag or a list; an instance must have all of them.
-fn instances(scene: &TemplateData, service: Option<String>, more: &Kwargs) -> Result<Value, Error> {
+fn instances(scene: &TemplateData, service: Option<String>, more: &Kwargs, pass: Pass) -> Result<Value, Error> {
+    let service = service.map(|service| pass.real(&service));
     let tags: Vec<String> = match more.get::<Option<Value>>("tag")? {
         None => Vec::new(),
-        Some(one) if one.as_str().is_some() => vec![one.to_string()],
-        Some(several) => several.try_iter()?.map(|tag| tag.to_string()).collect(),
+        Some(one) if one.as_str().is_some() => vec![pass.real(&one.to_string())],
+        Some(several) => several.try_iter()?.map(|tag| pass.real(&tag.to_string())).collect(),
     };
-    let (zone, scope): (Option<String>, _) = (more.get("zone")?, scope(more)?);
+    let (zone, scope) = (text(more, "zone", pass)?, scope(more, pass)?);
     let is_healthy = more.get::<Option<bool>>("healthy")?.unwrap_or(true);
     more.assert_all_used()?;
     let is_wanted = |instance: &&TemplateInstance| {
@@ -275,12 +300,53 @@ mod tests {
     }
 
     #[test]
-    fn equal_scenes_give_equal_bytes_and_nothing_is_escaped() {
+    fn equal_scenes_give_equal_bytes_and_the_text_of_the_template_stays() {
         let template = "{% for i in instances(healthy=false) %}{{ i }} <&> {% endfor %}{{ members() }}\n";
         let one = made(template, &two()).unwrap();
         assert_eq!(one, made(template, &two()).unwrap());
         assert!(one.contains("<&>") && one.ends_with('\n'));
         assert!(!one.contains("evidence"), "an age would be another at every look");
+    }
+
+    fn with_team(template: &str, team: &str) -> String {
+        let more = json!({ "tags": ["urlprefix-/a", "v=1.2"], "meta": { "team": team } });
+        let template = format!("{{% set i = instances('web')[0] %}}{{% set team = i.meta.team %}}{template}");
+        made(&template, &scene(&[listed("web", "web@a", "::1", more)])).unwrap()
+    }
+
+    #[test]
+    fn only_the_text_of_other_members_is_escaped_and_only_when_it_is_printed() {
+        for (template, printed) in [
+            ("{{ team }}", "a%20b%3B%0A"),
+            ("{{ team | raw }}|{{ 'x ' ~ team | raw }}", "a b;\n|x a b;\n"),
+            ("{{ team | tojson }}{{ ', ' ~ team | tojson }}", r#""a b;\n", "a b;\n""#),
+            ("{{ ' ' ~ team | upper ~ ';' }}", " A%20B%3B%0A;"),
+            ("{{ team | trim }}", "a%20b%3B"),
+            ("{{ team == 'a b;\\n' }} {{ team | split(' ') | first }} {{ team | length }}", "True a 5"),
+            ("{{ [team, 'c'] | join(' ') }}|{{ 'x %s;' | format(team) }}", "a%20b%3B%0A c|x a%20b%3B%0A;"),
+            ("{% macro line(x) %}# {{ x }};{% endmacro %}{{ line(team) }}", "# a%20b%3B%0A;"),
+            ("{{ i.id }} {{ i.address }} {{ i.tags | join(' ') }}", "web@a [::1]:80 urlprefix-/a v=1.2"),
+            ("{{ env('TIDINGS_NO_SUCH', default='a b;\\n') }}{{ team }}", "a b;\na%20b%3B%0A"),
+        ] {
+            assert_eq!(with_team(template, "a b;\n"), printed, "{template}");
+        }
+        assert_eq!(with_team("{{ ' ' ~ team | ident }}", "a b"), with_team(" {{ team | ident }}", "a b"));
+    }
+
+    proptest::proptest! {
+        #![proptest_config(proptest::prelude::ProptestConfig {
+            rng_seed: proptest::test_runner::RngSeed::Fixed(1),
+            cases: 64,
+            ..Default::default()
+        })]
+
+        #[test]
+        fn no_text_of_a_member_adds_a_word_or_a_directive(team in "[a ;\n#{}\u{85}\u{F0020}\u{F003B}]{1,4}") {
+            let text = with_team("{{ team }}{{ ';' }}{{ 'x ' ~ team ~ ';' }}{{ team | reverse }}{{ team[1:] }}", &team);
+            let special: String = text.chars().filter(|c| " ;\n#{}\u{85}".contains(*c)).collect();
+            // A member that writes a mask may get the template's own text beside it escaped.
+            proptest::prop_assert!(special == "; ;" || (special == ";" && !team.is_ascii()), "{}", text);
+        }
     }
 
     #[test]
