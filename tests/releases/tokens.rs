@@ -19,7 +19,7 @@ pub(crate) fn token_decisions(tidings: &CommandLine<'_>, release: &Release) -> F
         // Earlier releases ignored this limit, so that the token could write everything.
         if written.contains("write services=web") {
             let check = format!("tidings config check -- --http 127.0.0.1:0 {options}");
-            assert!(tidings.run(&check).text.contains("only name= applies"), "{file}");
+            assert!(tidings.run(&check).errors.contains("only name= applies"), "{file}");
             let fixed = written.replace("write services=web", "write");
             fs::write(tidings.dir.join("tokens").join(&file), fixed).expect("it can be written");
         }

@@ -83,16 +83,18 @@ impl From<Exit> for ExitCode {
 pub struct CliFailure {
     pub exit: Exit,
     message: String,
+    /// Whether the agent has refused the token, or its absence.
+    pub(crate) refuses_token: bool,
 }
 
 impl CliFailure {
     pub fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self { exit, message: message.into() }
+        Self { exit, message: message.into(), refuses_token: false }
     }
 
     /// Creates a failure from an error. The message contains the error and all its causes, in one line.
     pub fn caused(exit: Exit, error: &dyn std::error::Error) -> Self {
-        Self { exit, message: chain(error) }
+        Self::new(exit, chain(error))
     }
 }
 

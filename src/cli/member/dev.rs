@@ -164,7 +164,7 @@ pub(crate) async fn run(mut args: NodeArgs, mut settings: MemberSettings, output
 }
 
 /// Two developers of one machine must not get each other's instances.
-fn require_own_user(neighbour: SocketAddr) -> Result<(), CliFailure> {
+pub(crate) fn require_own_user(neighbour: SocketAddr) -> Result<(), CliFailure> {
     if listeners::udp().iter().filter(|socket| socket.covers(neighbour)).all(|socket| is_own(socket.user)) {
         return Ok(());
     }

@@ -112,9 +112,8 @@ pub(crate) struct NodeArgs {
 
     /// The address at which other members reach this one: auto, ADDR, ADDR:PORT, iface:NAME, cidr:NET or env:VAR
     ///
-    /// auto is the address of --bind. If --bind is 0.0.0.0 or ::, auto is an address of this machine. Of several, it
-    /// is the one that the member or the machine's agent last advertised, or else the one that leads to the seeds, or
-    /// else the only private one.
+    /// auto is the address of --bind. If --bind is 0.0.0.0 or ::, auto is an address of this machine, which is
+    /// provisional until a member on another machine has reached it.
     /// The port of ADDR can differ from that of --bind, for a port mapping.
     /// With auto, iface and cidr, the node checks every three seconds whether the address has changed.
     #[arg(long, env = "TIDINGS_ADVERTISE", value_name = "ADDR", default_value = "auto")]

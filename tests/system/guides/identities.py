@@ -22,7 +22,7 @@ from harness.waiting import until
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 GUIDE = (DOCS / "guides/identities.md").read_text() + (DOCS / "reference/identities.md").read_text()
 # The hosts have no SSH server. The folder of each has the name of its address.
-PRELUDE = 'scp() { local to="${*: -1}"; cp "${@:1:$#-1}" "../${to%:}"; }\n'
+PRELUDE = 'scp() { local to="${*: -1}"; cp "${@:1:$#-1}" "../${to%:}"; }\nsudo() { "$@"; }\n'
 FEW_SECONDS = 3
 
 not_run = set(re.findall(r"```sh\n(.*?)```", GUIDE, re.DOTALL))

@@ -69,6 +69,7 @@ def test_dev_joins_only_its_own_user(machine):
     tidings = public_copy(machine.tidings, machine.folder)
     code, text = attempt(machine.folder, tidings, "dev", user=USER)
     assert (code, "--bind 127.0.0.1:0" in text) == (REFUSED, True), text
+    assert attempt(machine.folder, tidings, "run", "web:80", "--", "true", user=USER)[0] == REFUSED
     machine.start("second", machine.tidings, "dev").wait_for_line("is a member")
 
 
@@ -239,7 +240,7 @@ def test_no_secret_is_in_an_output_or_a_file(machine):
         agent.stop(signal.SIGTERM)
     given = {"key", "tokens", "peer", "consul", "etcd", "kubernetes", "settings.toml", "wrong.toml"}
     files = [path for path in machine.folder.rglob("*") if path.is_file() and path.name not in given]
-    saved = [path for path in files if path.match("agent-1/services*")]
+    saved = [path for path in files if path.match("agent-1/services*") or path.match("agent-1/last-run*")]
     assert any("SECRET-query" in path.read_text() for path in saved)
     assert {stat.S_IMODE(path.stat().st_mode) for path in saved} == {0o600}
     outputs += [f"{path}: {path.read_text(errors='replace')}" for path in files if path not in saved]

@@ -399,7 +399,9 @@ impl AgentClient {
             StatusCode::SERVICE_UNAVAILABLE => (Exit::Unreachable, ASK_DOCTOR),
             _ => (Exit::Failed, ""),
         };
-        CliFailure::new(exit, format!("{message}{next}"))
+        let mut failure = CliFailure::new(exit, format!("{message}{next}"));
+        failure.refuses_token = status == StatusCode::UNAUTHORIZED;
+        failure
     }
 
     fn connection_failure(&self, error: &(dyn std::error::Error + 'static)) -> CliFailure {

@@ -36,7 +36,8 @@ impl ReconnectArgs {
         self.retry(api, lost, ready).await
     }
 
-    /// Any failure of an attempt may pass: an agent can also refuse a handler until it notices the end of the last.
+    /// A failure of an attempt may pass, unless it refuses the token. An agent can also refuse a handler until it
+    /// notices the end of the last.
     async fn retry<T>(
         self,
         api: &AgentClient,
@@ -53,14 +54,14 @@ impl ReconnectArgs {
             loop {
                 sleep(RETRY_EVERY).await;
                 match attempt().await {
-                    Ok(connected) => return connected,
-                    Err(failure) => last = failure,
+                    Err(failure) if !failure.refuses_token => last = failure,
+                    ended => return ended,
                 }
             }
         };
-        let connected = timeout(within, attempts).await.inspect(|_| tracing::warn!("connected to the agent again"));
-        connected
-            .map_err(|_| CliFailure::new(last.exit, format!("the agent has not returned within {within:?}: {last}")))
+        let ended = timeout(within, attempts).await;
+        let late = |_| CliFailure::new(last.exit, format!("the agent has not returned within {within:?}: {last}"));
+        ended.map_err(late)?.inspect(|_| tracing::warn!("connected to the agent again"))
     }
 }
 

@@ -28,6 +28,14 @@ const PROTECTIONS: [(&str, &[&str]); 16] = [
     ("TIDINGS_IMPORT_ETCD_CA", &[]),
 ];
 
+/// Names that people expect for the variable of a protection, but that are not near it.
+const GUESSES: [(&str, &str); 4] = [
+    ("TIDINGS_TOKENS", "TIDINGS_HTTP_TOKENS"),
+    ("TIDINGS_CLUSTER_KEY", "TIDINGS_KEY"),
+    ("TIDINGS_GOSSIP_KEY", "TIDINGS_KEY"),
+    ("TIDINGS_XDS_CA", "TIDINGS_XDS_CLIENT_CA"),
+];
+
 /// Names that are this long after their prefix may have two typing errors, and shorter ones one.
 const LONG_NAME_BYTES: usize = 8;
 
@@ -79,7 +87,9 @@ fn resembles(name: &str, variable: &str) -> bool {
     let name = name.to_ascii_uppercase();
     let errors = if variable.len() - PREFIX.len() < LONG_NAME_BYTES { 1 } else { 2 };
     let has_suffix = name.strip_prefix(variable).is_some_and(|rest| rest.starts_with('_'));
-    (has_suffix || is_within_errors(name.as_bytes(), variable.as_bytes(), errors)) && !is_of_kubernetes(&name)
+    let is_guess = GUESSES.iter().any(|(guess, meant)| *meant == variable && name.starts_with(guess));
+    (has_suffix || is_guess || is_within_errors(name.as_bytes(), variable.as_bytes(), errors))
+        && !is_of_kubernetes(&name)
 }
 
 #[cfg(test)]
@@ -100,10 +110,10 @@ mod tests {
         for (variable, _) in PROTECTIONS {
             assert_eq!(refused(&format!("{variable}=")), Some(variable));
         }
-        for name in ["HTTP_TOKNES", "HTTPS_TOKEN", "HTTP_TOKENS_FILE", "HTTP_TOKES"] {
+        for name in ["HTTP_TOKNES", "HTTPS_TOKEN", "HTTP_TOKENS_FILE", "HTTP_TOKES", "TOKENS"] {
             assert_eq!(refused(&format!("TIDINGS_{name}")), Some("TIDINGS_HTTP_TOKENS"), "{name}");
         }
-        for name in ["TIDING_KEY", "tidings_key", "TIDINGS_KEYS", "TIDINGS_KEY_PATH"] {
+        for name in ["TIDING_KEY", "tidings_key", "TIDINGS_KEYS", "TIDINGS_KEY_PATH", "TIDINGS_CLUSTER_KEY"] {
             assert_eq!(refused(name), Some("TIDINGS_KEY"), "{name}");
         }
         assert_eq!(refused("TIDINGS_IDENTITY= TIDINGS_KEY"), Some("TIDINGS_IDENTITY"));

@@ -6,7 +6,7 @@ use hyper::header::{AUTHORIZATION, HeaderName, HeaderValue, LOCATION};
 use hyper::{Method, Request, StatusCode};
 
 use super::{NotRun, RunError, connect};
-use crate::checks::secrets::CheckSecrets;
+use crate::checks::secrets::{CheckSecrets, repeats_query};
 use crate::checks::url::{CheckUrl, UrlOrigin, without_secrets};
 use crate::checks::{CheckOutcome, HttpCheck, OUTPUT_BYTES_MAX};
 use crate::http::local_user::CHECK_HEADER;
@@ -47,6 +47,9 @@ async fn follow(http: &HttpCheck) -> Result<(StatusCode, String), RunError> {
         if url.origin != first.origin {
             // Many servers repeat the query in their redirection.
             url.retain_parameters(|pair| !secrets.are_in(pair) && !first.parameters().any(|own| own == *pair));
+            if repeats_query(url.request_target().split('?').next().unwrap_or_default(), &first) {
+                return Err(format!("{status} leads to another server, with the check's query in its path").into());
+            }
         }
         // As in Go, and so in Consul.
         let keeps_method = matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);

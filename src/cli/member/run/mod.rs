@@ -62,6 +62,9 @@ pub(crate) async fn run(
     }
     args.gather_services(services_of_file)?;
     let (neighbour, claim) = dev::join_neighbour(&mut args.node, &mut shown).await;
+    if config::is_default(&shown, "cluster") {
+        neighbour.map_or(Ok(()), dev::require_own_user)?;
+    }
     if config::is_default(&shown, "name") {
         // The port keeps the name unique on this machine, and the same after a restart.
         let port = args.node.service.first().map(|service| u32::from(service.instance.address.port));

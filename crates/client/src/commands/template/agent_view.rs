@@ -94,6 +94,10 @@ async fn follow(args: &ApiArgs, path: Option<&str>, tell: &impl Fn()) {
             (Err(failure), _) => failure,
         };
         failures += 1;
+        if ended.exit == Exit::Refused {
+            // The next read of the view then tells the user.
+            tell();
+        }
         tracing::debug!(target: LOG, %ended, "waiting for changes has failed");
         sleep(AGENT_PAUSE.after(failures)).await;
     }

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use minijinja::value::{Kwargs, Value, ValueKind};
-use minijinja::{Environment, State, escape_formatter, filters};
+use minijinja::value::{Rest, Value, ValueKind, ValueOrKwargs};
+use minijinja::{Environment, Error, escape_formatter, filters};
 use percent_encoding::percent_encode_byte;
 
 /// The punctuation of names, addresses and ordinary tags.
@@ -16,6 +16,16 @@ const PLAIN_PUNCTUATION: &str = "-_.,:/@+=[]*~^!?";
 
 /// The mask of a character is this far above it, in a plane for private use. The last special character is U+3000.
 const MASKS: std::ops::RangeInclusive<u32> = 0xF_0000..=0xF_3000;
+
+/// The filters whose result depends on the special characters of their input. The trial gives them the real text.
+const READING_FILTERS: [&str; 12] =
+    ["split", "lines", "trim", "replace", "indent", "title", "sort", "dictsort", "groupby", "min", "max", "int"];
+
+/// The filters that protect a text in their own way, or leave that to the template.
+const PROTECTING_FILTERS: [&str; 5] = ["tojson", "e", "escape", "safe", "raw"];
+
+/// The tests that compare texts.
+const READING_TESTS: [&str; 8] = ["startingwith", "endingwith", "in", "eq", "equalto", "==", "ne", "!="];
 
 /// One rendering of a template.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,18 +51,9 @@ impl Pass {
 pub(super) struct TrialPrints(Arc<Mutex<BTreeMap<String, VecDeque<String>>>>);
 
 impl TrialPrints {
-    /// Lets `environment` note its prints. The filters that protect a text in their own way get the real one.
+    /// Lets `environment` note its prints.
     pub(super) fn record(&self, environment: &mut Environment<'static>) {
-        let real = |value: &Value| with_each_text(value, unmasked);
-        environment.add_filter("tojson", move |value: &Value, indent: Option<Value>, more: Kwargs| {
-            filters::tojson(&real(value), indent, more)
-        });
-        for name in ["raw", "safe"] {
-            environment.add_filter(name, |text: String| filters::safe(unmasked(&text)));
-        }
-        for name in ["e", "escape"] {
-            environment.add_filter(name, move |state: &mut State, value: &Value| filters::escape(state, &real(value)));
-        }
+        give_real_text_to_builtins(environment);
         let prints = self.clone();
         environment.set_formatter(move |output, state, value| {
             let text = value.to_string();
@@ -71,6 +72,28 @@ impl TrialPrints {
     }
 }
 
+fn give_real_text_to_builtins(environment: &mut Environment<'static>) {
+    let mut builtins = Environment::new();
+    builtins.add_filter("raw", filters::safe);
+    let builtins = Arc::new(builtins);
+    let real = |arguments: &[Value]| arguments.iter().map(|one| with_each_text(one, unmasked)).collect::<Vec<_>>();
+    for name in READING_FILTERS.into_iter().chain(PROTECTING_FILTERS) {
+        let builtins = Arc::clone(&builtins);
+        environment.add_filter(name, move |arguments: Rest<ValueOrKwargs>| {
+            let arguments = arguments.into_values();
+            let real = real(&arguments);
+            let result = builtins.empty_state().apply_filter(name, &real)?;
+            let is_foreign = real != arguments && !PROTECTING_FILTERS.contains(&name);
+            Ok::<_, Error>(if is_foreign { with_each_text(&result, masked) } else { result })
+        });
+    }
+    for name in READING_TESTS {
+        let builtins = Arc::clone(&builtins);
+        environment
+            .add_test(name, move |arguments: Rest<Value>| builtins.empty_state().perform_test(name, &real(&arguments)));
+    }
+}
+
 /// Lets `environment` escape its prints. `trial` is called at the first one that has a special character.
 pub(super) fn escape_prints(
     environment: &mut Environment<'static>,
@@ -83,7 +106,7 @@ pub(super) fn escape_prints(
         if value.is_safe() || !text.contains(is_special) {
             return escape_formatter(output, state, value);
         }
-        let masked = prints.with(|prints| prints.get_mut(&text)?.pop_front());
+        let masked = prints.with(|prints| prints.get_mut(&text.replace(is_mask, "\u{FFFD}"))?.pop_front());
         escape_formatter(output, state, &Value::from(escaped(&text, masked.as_deref())))
     });
 }
@@ -107,17 +130,21 @@ fn escaped(text: &str, masked: Option<&str>) -> String {
     escaped
 }
 
+fn is_mask(c: char) -> bool {
+    MASKS.contains(&c.into())
+}
+
 fn masked(text: &str) -> String {
     let mask = |c: char| match u32::from(c) {
         code if is_special(c) => char::from_u32(MASKS.start() + code),
         // A member must not write masks itself.
-        code => Some(c).filter(|_| !MASKS.contains(&code)),
+        _ => Some(c).filter(|c| !is_mask(*c)),
     };
     text.chars().map(|c| mask(c).unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
 }
 
 pub(super) fn unmasked(text: &str) -> String {
-    let real = |c: char| MASKS.contains(&c.into()).then(|| char::from_u32(u32::from(c) - MASKS.start())).flatten();
+    let real = |c: char| is_mask(c).then(|| char::from_u32(u32::from(c) - MASKS.start())).flatten();
     text.chars().map(|c| real(c).unwrap_or(c)).collect()
 }
 
@@ -127,7 +154,7 @@ fn with_each_text(value: &Value, change: fn(&str) -> String) -> Value {
     match value.kind() {
         ValueKind::String => change(value.as_str().unwrap_or_default()).into(),
         ValueKind::Seq | ValueKind::Iterable => parts().map(changed).collect(),
-        ValueKind::Map => {
+        ValueKind::Map if !value.is_kwargs() => {
             let entry = |key: Value| (changed(key.clone()), changed(value.get_item(&key).unwrap_or_default()));
             parts().map(entry).collect::<BTreeMap<_, _>>().into()
         }

@@ -325,6 +325,10 @@ mod tests {
             ("{{ team == 'a b;\\n' }} {{ team | split(' ') | first }} {{ team | length }}", "True a 5"),
             ("{{ [team, 'c'] | join(' ') }}|{{ 'x %s;' | format(team) }}", "a%20b%3B%0A c|x a%20b%3B%0A;"),
             ("{% macro line(x) %}# {{ x }};{% endmacro %}{{ line(team) }}", "# a%20b%3B%0A;"),
+            ("{% macro line(x) %}# {{ x | trim }};{% endmacro %}{{ line(team) }}", "# a%20b%3B;"),
+            ("{{ 'at ' ~ (team | split(' '))[0] }}{{ (team | split(' '))[1] }}{{ ' {' }}", "at ab%3B%0A {"),
+            ("{{ 'x ' ~ team | replace(' ', '-') }}{{ ' y' if team is startingwith('a ') }}", "x a-b%3B%0A y"),
+            ("{{ ['b c', 'a'] | sort(reverse=true) | join(' ') }}{{ team | tojson(indent=1) }}", r#"b c a"a b;\n""#),
             ("{{ i.id }} {{ i.address }} {{ i.tags | join(' ') }}", "web@a [::1]:80 urlprefix-/a v=1.2"),
             ("{{ env('TIDINGS_NO_SUCH', default='a b;\\n') }}{{ team }}", "a b;\na%20b%3B%0A"),
         ] {
@@ -344,8 +348,7 @@ mod tests {
         fn no_text_of_a_member_adds_a_word_or_a_directive(team in "[a ;\n#{}\u{85}\u{F0020}\u{F003B}]{1,4}") {
             let text = with_team("{{ team }}{{ ';' }}{{ 'x ' ~ team ~ ';' }}{{ team | reverse }}{{ team[1:] }}", &team);
             let special: String = text.chars().filter(|c| " ;\n#{}\u{85}".contains(*c)).collect();
-            // A member that writes a mask may get the template's own text beside it escaped.
-            proptest::prop_assert!(special == "; ;" || (special == ";" && !team.is_ascii()), "{}", text);
+            proptest::prop_assert_eq!(special, "; ;", "{}", text);
         }
     }
 
