@@ -39,6 +39,7 @@ Figures = dict[str, str]
 DATA_DIRS = tempfile.TemporaryDirectory()
 os.environ["TIDINGS_KEY"] = "tdk1_BwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwdLsG-O"
 os.environ["TIDINGS_DEFAULT_OUTPUT"] = "quiet"
+os.environ["TIDINGS_NO_DATA_DIR"] = "true"
 
 
 def host(agent: int) -> str:

@@ -132,7 +132,7 @@ insert 0 "$licences" /usr/share/doc/tidings/copyright
 insert "$IMAGE_USER" "$stage/data" /var/lib/tidings
 umoci config --image "$image:tidings:$version" --created "$date" --history.created "$date" --os linux \
     --architecture "$architecture" --config.user "$IMAGE_USER:$IMAGE_USER" --config.entrypoint /usr/bin/tidings \
-    --config.env TIDINGS_DEFAULT_OUTPUT=quiet
+    --config.env TIDINGS_DEFAULT_OUTPUT=quiet --config.env XDG_STATE_HOME=/var/lib
 umoci gc --layout "$image"
 # `docker load` reads this file; other programs read index.json.
 manifest="$(jq --raw-output '.manifests[0].digest | ltrimstr("sha256:")' "$image/index.json")"

@@ -83,6 +83,8 @@ spec:
               value: env:POD_IP
             - name: TIDINGS_JOIN
               value: dns:tidings-seeds:7900
+            - name: TIDINGS_DATA_DIR
+              value: /var/lib/tidings
             - name: TIDINGS_HTTP
               value: 127.0.0.1:8500
           # Kubernetes cannot send requests to 127.0.0.1 in a pod. The agent answers this command when it has joined.
@@ -105,3 +107,9 @@ spec:
               drop: [ALL]
             seccompProfile:
               type: RuntimeDefault
+          volumeMounts:
+            - name: tidings-data
+              mountPath: /var/lib/tidings
+      volumes:
+        - name: tidings-data
+          emptyDir: {}

@@ -47,6 +47,8 @@ spec:
               value: env:POD_IP
             - name: TIDINGS_JOIN
               value: dns:tidings-seeds:7900
+            - name: TIDINGS_DATA_DIR
+              value: /var/lib/tidings
             - name: TIDINGS_HTTP
               value: 127.0.0.1:8500
             - name: TIDINGS_SERVICE
@@ -76,6 +78,12 @@ spec:
               drop: [ALL]
             seccompProfile:
               type: RuntimeDefault
+          volumeMounts:
+            - name: tidings-data
+              mountPath: /var/lib/tidings
+      volumes:
+        - name: tidings-data
+          emptyDir: {}
       containers:
         - name: web
           image: python:3-slim

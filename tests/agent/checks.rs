@@ -686,22 +686,33 @@ async fn a_registration_over_http_is_kept_only_with_a_data_directory() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failed_save_is_reported_and_the_service_stays_registered() {
+async fn a_failed_save_undoes_a_registration_but_no_other_change() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let registry = member("a", &[]).await;
     let services = soon(LocalServices::start(registry, Some(dir.path().to_owned()))).await.expect("it starts");
+    let register = async |instance| {
+        soon(services.register(ServiceDefinition::new(instance, Origin::Client), ExistingInstance::Replace)).await
+    };
+    register(instance("web")).await.expect("it is saved");
     // A directory stands where the temporary file would be written: even root cannot write there.
     let blocker = dir.path().join("services.jsonl.new");
     std::fs::create_dir(&blocker).expect("it is made");
-    let refused =
-        soon(services.register(ServiceDefinition::new(instance("web"), Origin::Client), ExistingInstance::Refuse))
-            .await
-            .unwrap_err();
-    assert!(matches!(refused, LocalServiceError::NotSaved(_)), "{refused}");
-    assert_eq!((services.instances().len(), services.stats().saves_failed), (1, 1));
-    assert_eq!(services.registry().lookup("web").expect("it is offered").healthy().len(), 1);
+    let check = || Check::ttl(Duration::from_secs(60)).with_id("c");
+    for refused in [
+        register(instance("web").with_tag("v2")).await.unwrap_err(),
+        register(instance("db")).await.unwrap_err(),
+        soon(services.add_check(Some(&Key::from("web")), check(), Origin::Client)).await.unwrap_err(),
+        soon(services.add_check(None, check(), Origin::Client)).await.unwrap_err(),
+    ] {
+        assert!(matches!(refused, LocalServiceError::RegistrationNotSaved(_)), "{refused}");
+    }
+    assert_eq!((services.instances().len(), services.checks().len()), (1, 0));
+    assert!(services.registry().lookup("web").expect("it is offered").healthy()[0].instance.tags.is_empty());
+    let unsaved = soon(services.set_weight(&Key::from("web"), 5)).await.unwrap_err();
+    assert!(matches!(unsaved, LocalServiceError::NotSaved(_)), "{unsaved}");
+    assert_eq!(services.instances()[0].instance.weight, 5);
     std::fs::remove_dir(&blocker).expect("it is empty");
     soon(services.set_weight(&Key::from("web"), 7)).await.expect("now it can be written");
     let kept = std::fs::read_to_string(dir.path().join("services.jsonl")).expect("it is there");
-    assert!(kept.contains("\"weight\":7"), "{kept}");
+    assert!(kept.contains("\"weight\":7") && !kept.contains("v2"), "{kept}");
 }

@@ -681,7 +681,8 @@ fn an_agent_starts_with_the_services_and_check_ids_that_consul_would_have() {
         "#,
         &[],
     );
-    assert_eq!((code, notes.lines().count()), (Some(0), 3), "{notes}");
+    assert_eq!((code, notes.lines().count()), (Some(1), 4), "{notes}");
+    assert!(notes.contains(r#"a check of "three" is not imported"#), "{notes}");
     for line in ["warning_weight = 1", r#"deregister_after = "60s""#, r#""lan" = "h:6""#, r#""team" = "shop""#] {
         assert!(tables.contains(line), "{line}: {tables}");
     }

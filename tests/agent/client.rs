@@ -71,6 +71,10 @@ impl Agent {
         self.asked.lock().expect("no thread panics with the lock").clone()
     }
 
+    fn last_change(&self) -> Asked {
+        self.asked().into_iter().rfind(|asked| !asked.line.starts_with("GET")).expect("a command has sent one")
+    }
+
     /// Runs a command. Returns exit code, standard output, standard error.
     fn run(&self, arguments: &[&str]) -> (Option<i32>, String, String) {
         output(&mut tidings_at(&self.addr, arguments))
@@ -341,7 +345,7 @@ fn a_drain_that_was_cut_off_is_code_8_and_names_who_was_silent() {
     assert_eq!(agent.shows(&["drain"]), "drained within 40 ms: 3 members confirmed\n");
     let stderr = agent.fails(8, &["drain", "--drain-timeout", "2s"]);
     assert!(stderr.contains("c (silent)") && stderr.contains("1 calls"), "{stderr}");
-    assert_eq!(agent.asked()[1].body, json!({ "timeout_ms": 2_000 }));
+    assert_eq!(agent.last_change().body, json!({ "timeout_ms": 2_000 }));
 }
 
 #[test]
@@ -379,17 +383,17 @@ fn service_commands_send_the_documented_requests() {
     assert_eq!(agent.asked()[1].body, short);
     assert_eq!(agent.shows(&["deregister", "web@a:80"]), "done so\n");
     agent.shows(&["maint", "on", "web@a:80", "--reason", "disk", "--for", "10m"]);
-    assert_eq!(agent.asked()[3].body, json!({ "reason": "disk", "for_ms": 600_000 }));
+    assert_eq!(agent.last_change().body, json!({ "reason": "disk", "for_ms": 600_000 }));
     agent.shows(&["maint", "off", "web@a:80"]);
     agent.shows(&["maint", "on"]);
     agent.shows(&["weight", "web@a:80", "9"]);
-    assert_eq!(agent.asked().last().unwrap().body, json!({ "weight": 9 }));
+    assert_eq!(agent.last_change().body, json!({ "weight": 9 }));
     agent.shows(&["drain", "web@a:80"]);
     let registrations = agent.shows(&["registrations"]);
     assert!(registrations.contains("web@a:80  web      passing"), "{registrations}");
     assert!(registrations.contains("tcp critical: refused\n"), "{registrations}");
     assert!(agent.fails(3, &["deregister", "web@a:81"]).contains("did you mean web@a:80?"));
-    assert!(agent.fails(2, &["maint", "off", "--reason", "x"]).contains("neither"));
+    assert!(agent.fails(2, &["maint", "off", "--reason", "x"]).contains("none of"));
 }
 
 #[test]

@@ -1104,6 +1104,7 @@ async fn every_v2_response_matches_the_openapi_document() {
             Some(&json!({"timeout_ms": 1})),
             200,
         ),
+        ("DELETE", "/v2/registrations/{instance}", "/v2/registrations/web-1", None, 200),
         ("DELETE", "/v2/registrations/{instance}", "/v2/registrations/web-1", None, 404),
         ("GET", "/livez", "/livez", None, 200),
         ("GET", "/readyz", "/readyz", None, 200),

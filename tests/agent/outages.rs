@@ -91,8 +91,9 @@ fn only_an_expected_service_is_an_outage_after_its_deregistration() {
 #[test]
 fn doctor_tells_of_the_weight_0_of_marked_instances_and_of_what_a_restart_keeps() {
     let marked = "name=web,id=w,addr=h:2,meta.tidings-stalled=true";
-    let (_a, http) = Process::agent("a", &["--service", "name=pay,addr=h:1,weight=0", "--service", marked]);
-    for words in ["have the weight 0: pay\n", "hangs: w of a", "no --data-dir"] {
+    let (_a, http) =
+        Process::agent("a", &["--no-data-dir", "--service", "name=pay,addr=h:1,weight=0", "--service", marked]);
+    for words in ["have the weight 0: pay\n", "hangs: w of a", "no data directory"] {
         assert_eq!(says(&http, &["doctor"], words), 0);
     }
     says(&http, &["explain", "pay"], "its weight is 0");

@@ -128,8 +128,8 @@ async fn every_change_works_at_an_agent_that_is_not_the_owner() {
             assert_eq!(c.shows(owner, &format!("{owner}{id}")), expected, "{method} {path}");
         }
         let stats = c.done("GET", &format!("/v2/stats?member={owner}"), Value::Null);
-        // Beside the changes and this request, `maint on` has asked for the owner's settings.
-        assert_eq!(stats["stats"]["operator_requests_served"], 11, "{owner}");
+        // Beside the changes and this request, `maint on` and `weight` have asked for the owner's settings.
+        assert_eq!(stats["stats"]["operator_requests_served"], 12, "{owner}");
         assert_eq!(stats["stats"].get("agent_instances").is_some(), owner != "lib");
         assert_eq!(stats["http"].get("http_requests").is_some(), owner == "b");
     }
@@ -318,7 +318,11 @@ async fn an_address_means_all_instances_of_its_process_in_every_service_namespac
     eventually("a knows all", async || states()[2].is_array()).await;
     let other = json!(["other", "passing", 1]);
 
-    assert_eq!(a.run(0, "maint on 192.0.2.7:80").lines().filter(|line| !line.starts_with("warning")).count(), 2);
+    let would = a.run(0, "maint on 192.0.2.7:80 --dry-run");
+    assert_eq!(would, "these would lose their last instance: api --namespace prod --group g, app\n");
+    assert_eq!(states()[1], json!(["app", "passing", 1]));
+    let said = a.run(0, "maint on 192.0.2.7:80");
+    assert_eq!(said.matches("has lost its last instance").count(), 2, "{said}");
     assert_eq!(states(), json!([["api", "maintenance", 1], ["app", "maintenance", 1], other]));
     a.run(0, "maint off 192.0.2.7:80");
     a.run(0, "weight 192.0.2.7:80 5 --member b");

@@ -203,6 +203,8 @@ fn a_service_manager_is_notified_of_join_watchdog_reload_and_stop() {
     socket.set_read_timeout(Some(PATIENCE)).expect("it can be set");
     let mut command =
         tidings(&["node", "--name", "a", "--cluster", cluster(), "--bind", ANY_PORT, "--service", "name=w,addr=h:1"]);
+    // Nothing reads the socket during the drain.
+    command.args(["--drain-delay", "0s"]);
     let node = Process::start(command.env("NOTIFY_SOCKET", &path).env("WATCHDOG_USEC", "600000"));
     let ready = told(&socket, &["READY=1", "STATUS="]);
     assert!(ready.contains("STATUS=1 member reachable of 1"), "{ready}");
@@ -276,7 +278,7 @@ fn what_consul_refuses_is_logged_once_and_a_client_cannot_flood_the_log() {
     let node = Process::start(command.stdin(Stdio::piped()).stderr(log.reopen().expect("it opens")));
     let http = node.ready("http");
     let register = |service: &Value| put(&http, "/v1/agent/service/register", service);
-    let mut web = serde_json::json!({ "Name": "web", "Prot": 80, "Address": "0.0.0.0" });
+    let mut web = serde_json::json!({ "Name": "web", "Prot": 80, "Address": "0.0.0.0", "Check": { "TTL": "1h" } });
     register(&web);
     register(&web);
     (0..200).for_each(|number| web[format!("Field{number}")] = Value::Null);
@@ -516,12 +518,12 @@ fn every_confirmed_change_survives_kill_9() {
 
 #[test]
 fn without_a_data_directory_registrations_are_reported_as_not_saved() {
-    let (_node, http) = Process::agent("a", &[]);
+    let (_node, http) = Process::agent("a", &["--no-data-dir"]);
     let address = serde_json::json!({ "host": "127.0.0.1", "port": 81 });
     put(&http, "/v2/registrations/web", &serde_json::json!({ "service": "web", "address": address }));
     assert_eq!(get(&http, "/v2/registrations/web")["registration"]["kept"], false);
     let (_, found, _) = output(&mut tidings_at(&http, &["doctor"]));
-    assert!(found.contains("start the agent with --data-dir"), "{found}");
+    assert!(found.contains("start the agent without --no-data-dir"), "{found}");
 }
 
 #[test]

@@ -27,6 +27,7 @@ impl CommandLine<'_> {
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(&self.program);
         command.env_clear().env("NO_COLOR", "1").env("XDG_CONFIG_HOME", self.dir).current_dir(self.dir);
+        command.env("HOME", self.dir);
         let mut words = line.split_whitespace();
         // This also takes the name of the program from the words.
         command.envs(words.by_ref().map_while(|word| word.split_once('=')));

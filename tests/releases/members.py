@@ -19,7 +19,7 @@ HERE = Path(__file__).resolve().parent
 TODAY = Path(os.environ.get("TIDINGS", TARGET / "debug/tidings")).resolve()
 
 # Programs under test get no settings of the user.
-ENVIRONMENT = {"PATH": os.environ["PATH"], "NO_COLOR": "1", "XDG_CONFIG_HOME": "/nonexistent"}
+ENVIRONMENT = {"PATH": os.environ["PATH"], "NO_COLOR": "1", "XDG_CONFIG_HOME": "/nonexistent", "HOME": os.devnull}
 PATIENCE_S = 30
 
 

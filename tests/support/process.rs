@@ -1,9 +1,12 @@
 //! Runs the `tidings` command as a child process.
 
 use std::ffi::OsStr;
+use std::fs::DirEntry;
 use std::io::{BufRead as _, BufReader, Read};
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
-use std::sync::mpsc;
+use std::sync::{LazyLock, mpsc};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -54,7 +57,23 @@ pub fn without_settings(program: impl AsRef<OsStr>) -> Command {
         }
     }
     command.env_remove("RUST_LOG").env_remove("NOTIFY_SOCKET").stdin(Stdio::null());
+    command.env("XDG_STATE_HOME", new_state_home());
     command
+}
+
+/// A place for the default data directory that no other command has. A later run of these tests removes it.
+fn new_state_home() -> PathBuf {
+    const STATE_KEPT_FOR: Duration = Duration::from_secs(1_800);
+    static ALL: LazyLock<PathBuf> = LazyLock::new(|| {
+        let all = Path::new(env!("CARGO_TARGET_TMPDIR")).join(concat!("state-", env!("CARGO_CRATE_NAME")));
+        std::fs::create_dir_all(&all).expect("the tests can write there");
+        let is_old = |entry: &DirEntry| Some(entry.metadata().ok()?.modified().ok()?.elapsed().ok()? > STATE_KEPT_FOR);
+        for entry in std::fs::read_dir(&all).into_iter().flatten().flatten().filter(|one| is_old(one) == Some(true)) {
+            let _ = std::fs::remove_dir_all(entry.path());
+        }
+        all
+    });
+    tempfile::tempdir_in(&*ALL).expect("a temporary directory").keep()
 }
 
 /// A shell starts a background job with SIGINT and SIGQUIT ignored, and `nohup` ignores SIGHUP. Children inherit that a

@@ -3,7 +3,7 @@
 import { log, readLog } from "./log.js";
 import { clearTimeout, setTimeout } from "./main-context.js";
 import { call, root, seconds, type NativeObject, type Task } from "./native.js";
-import { DRAIN_TIMEOUT, Registration } from "./registration.js";
+import { DRAIN_TIMEOUT, Registration, type CheckOptions } from "./registration.js";
 import { Service, type ServiceOptions } from "./service.js";
 import { effective, variables, type Settings } from "./settings.js";
 import { Stream } from "./stream.js";
@@ -81,9 +81,23 @@ export class Member {
     return call(this.#native, "address");
   }
 
-  /** Offers an instance of a service to all members. */
-  async register(service: string, port: number, fields: types.InstanceFields = {}): Promise<Registration> {
-    return new Registration(await run(this.#native, "register", [service, port, fields]));
+  /** Offers an instance of a service to all members. With a `check`, it gets no call until that has passed. */
+  async register(
+    service: string,
+    port: number,
+    options: types.InstanceFields & CheckOptions = {},
+  ): Promise<Registration> {
+    if (!options?.check) return new Registration(await run(this.#native, "register", [service, port, options]));
+    const { check, checkEvery, checkTimeout, ...fields } = options;
+    if (["passing", "warning"].includes(fields.status ?? "passing")) fields.status = "starting";
+    const instance = await this.register(service, port, fields);
+    try {
+      instance.setCheck(check, { every: checkEvery, timeout: checkTimeout });
+    } catch (error) {
+      await instance.withdraw();
+      throw error;
+    }
+    return instance;
   }
 
   /** A service to look up, watch and call. It need not be known yet. */

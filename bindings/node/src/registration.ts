@@ -7,6 +7,13 @@ import { run } from "./waiting.js";
 
 type Check = (signal: AbortSignal) => unknown;
 
+/** The health check with which an instance is registered. See {@link Registration.setCheck}. */
+export interface CheckOptions {
+  check?: Check;
+  checkEvery?: number;
+  checkTimeout?: number;
+}
+
 /** @internal */
 export const DRAIN_TIMEOUT = 20_000;
 

@@ -10,6 +10,7 @@ use crate::membership::{MemberState, Peer};
 use crate::node::Node;
 use crate::own::OwnInstances;
 use crate::records::Key;
+use crate::records::shared::HEADER_PAGE;
 use crate::time::{ClockReading, Time};
 use crate::view::ViewReader;
 
@@ -105,7 +106,10 @@ pub fn follow_node(node: &mut Node, reports: &mut Vec<Report>, own: &mut OwnInst
         }
     }
     // Statements come first, so that a copy which arrives together with its removal is never shown.
-    for (owner, page) in node.take_changed_pages() {
+    for (owner, mut page) in node.take_changed_pages() {
+        if page.number == HEADER_PAGE {
+            own.read_agent_notice(owner, page.notice.take());
+        }
         role.read_page(owner, page);
     }
     role.ledger().phase = match () {

@@ -4,6 +4,7 @@ use std::hash::{Hash as _, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::agent::PortState;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level, LevelTracker, LevelUpdate};
 use crate::definition::Origin;
 use crate::last_run::Absence;
@@ -109,7 +110,8 @@ impl CheckState {
 
     /// Restores a saved check with its saved level. A TTL check gets its whole TTL again for the next report.
     pub(crate) fn restored(saved: SavedCheck, serial: u64, now: Time) -> Self {
-        let SavedCheck { check, level, since_ms, is_pending } = saved;
+        let SavedCheck { mut check, level, since_ms, is_pending } = saved;
+        check.finds_stalls |= check.is_default;
         let mut restored = Self::new(check, Origin::Client, serial, now, since_ms);
         restored.tracker = LevelTracker::with_level(&restored.check, level);
         restored.is_pending = is_pending;
@@ -133,7 +135,10 @@ impl CheckState {
     pub(crate) fn start_after(&mut self, absence: Absence, unix_ms: u64) -> bool {
         let is_outdated = self.level() != Level::Critical && !absence.keeps_level_of(&self.check.kind);
         if is_outdated {
-            self.tracker = LevelTracker::with_level(&self.check, Level::Critical);
+            self.tracker = match self.level() {
+                Level::Passing => LevelTracker::awaiting_success(&self.check),
+                _ => LevelTracker::with_level(&self.check, Level::Critical),
+            };
             self.since_ms = unix_ms;
         }
         if is_outdated || (self.level() == Level::Critical && self.check.kind.runs_at_interval()) {
@@ -152,6 +157,21 @@ impl CheckState {
     /// Whether the agent has neither seen it pass nor seen it fail since its start.
     pub(crate) const fn is_pending(&self) -> bool {
         self.is_pending
+    }
+
+    /// Whether it keeps its instance out only because the agent has not run it yet.
+    pub(crate) fn awaits_first_run(&self) -> bool {
+        let is_run = self.check.kind.runs_at_interval() || matches!(self.check.kind, CheckKind::Alias(_));
+        is_run && self.checked_ms.is_none() && self.level() == Level::Critical
+    }
+
+    pub(crate) fn port_state(&self) -> PortState {
+        let is_settled = self.checked_ms.is_some() && self.mark().is_none() && !self.tracker.is_held();
+        match self.level() {
+            Level::Passing if is_settled => PortState::Open,
+            Level::Critical if is_settled => PortState::Closed,
+            _ => PortState::Unsettled,
+        }
     }
 
     pub(crate) fn is_pending_lease(&self) -> bool {

@@ -23,6 +23,10 @@ pub struct ServiceDefinition {
     pub external: Option<ExternalNode>,
     /// The weight of the instance while its status is warning; `None` if a warning does not change the weight.
     pub warning_weight: Option<u32>,
+    /// Whether the instance gets a TCP check if it has no other, from the first time that its port on this machine
+    /// accepts a connection. Only the program `tidings` applies this.
+    #[doc(hidden)]
+    pub has_default_check: bool,
     /// Levels that the registration reports for its checks, by check id. They are published together with it.
     #[doc(hidden)]
     pub reports: Vec<(Arc<str>, Level)>,
@@ -31,7 +35,12 @@ pub struct ServiceDefinition {
 impl ServiceDefinition {
     /// A registration without checks.
     pub fn new(instance: Instance, origin: Origin) -> Self {
-        Self { instance, checks: Vec::new(), origin, external: None, warning_weight: None, reports: Vec::new() }
+        let (checks, reports) = (Vec::new(), Vec::new());
+        Self { instance, checks, origin, external: None, warning_weight: None, has_default_check: false, reports }
+    }
+
+    pub(crate) fn wants_default_check(&self) -> bool {
+        self.has_default_check && self.checks.is_empty()
     }
 
     /// Adds a check.

@@ -109,6 +109,18 @@ pub enum LocalServiceError {
     /// with the next change.
     #[error("the change is made, but would not outlive a restart: {0}")]
     NotSaved(DataDirError),
+    /// The registration could not be saved, and so is not made.
+    #[error("nothing was registered, because it could not be saved: {0}")]
+    RegistrationNotSaved(DataDirError),
+    /// The agent could not make its data directory, so a restart would lose the registration.
+    #[error(
+        "nothing was registered, because a restart would lose it: {why}; start the agent with --data-dir DIR, or with \
+         --no-data-dir to accept the loss"
+    )]
+    NoDataDirectory {
+        /// Why it has none.
+        why: std::sync::Arc<str>,
+    },
     /// The file of registered services cannot be read.
     #[error(transparent)]
     SavedFileUnreadable(DataDirError),
@@ -218,7 +230,12 @@ impl LocalServiceError {
             | Self::PrivateMetadata { .. }
             | Self::Refused(InputError::RecordTooLarge { .. }) => OwnerRefusalKind::Invalid,
             Self::UnknownInstance { .. } | Self::UnknownCheck { .. } => OwnerRefusalKind::NoSuchInstance,
-            Self::IdInUse { .. } | Self::CheckIdInUse { .. } | Self::OverBudget { .. } => OwnerRefusalKind::Conflict,
+            Self::IdInUse { .. }
+            | Self::CheckIdInUse { .. }
+            | Self::OverBudget { .. }
+            | Self::NoDataDirectory { .. } => OwnerRefusalKind::Conflict,
+            // No later state of the agent has room for these checks of one instance.
+            Self::TooMany { limit: crate::CHECKS_MAX, .. } => OwnerRefusalKind::Invalid,
             Self::TooMany { .. }
             | Self::TooManyRemovals { .. }
             | Self::Joining
@@ -230,7 +247,9 @@ impl LocalServiceError {
             Self::GuardedElsewhere { .. } | Self::HolderOnly { .. } | Self::Forbidden { .. } => {
                 OwnerRefusalKind::Forbidden
             }
-            Self::NotSaved(_) | Self::SavedFileUnreadable(_) => OwnerRefusalKind::Failed,
+            Self::NotSaved(_) | Self::RegistrationNotSaved(_) | Self::SavedFileUnreadable(_) => {
+                OwnerRefusalKind::Failed
+            }
         }
     }
 

@@ -76,6 +76,12 @@ impl InstanceTable {
         }
     }
 
+    pub(crate) fn set_drained(&mut self, id: &Key) {
+        if let Some(registration) = self.instances.get_mut(id) {
+            registration.is_drained = true;
+        }
+    }
+
     /// Changes a check, and its deadline with it. `None` if there is no such check.
     pub(crate) fn update_check<T>(&mut self, id: &str, change: impl FnOnce(&mut CheckState) -> T) -> Option<T> {
         let (id, owner) = self.owners.get_key_value(id)?;

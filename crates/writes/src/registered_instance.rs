@@ -24,6 +24,10 @@ pub struct RegisteredInstance {
     /// Its weight while its status is warning.
     pub warning_weight: Option<u32>,
     pub(crate) checks: CheckStates,
+    /// Whether it has the default check, or gets it once its port is open.
+    pub(crate) has_default_check: bool,
+    /// Whether it stays after a drain that is over.
+    pub(crate) is_drained: bool,
     pub(crate) inherited_maintenance: Option<Box<HolderMaintenance>>,
 }
 

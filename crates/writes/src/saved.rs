@@ -42,6 +42,15 @@ pub struct SavedInstance {
     /// An operator's maintenance.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<Maintenance>,
+    /// In the row of the member, whether its maintenance is that of the whole machine.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_machine: bool,
+    /// Whether the instance stays without calls after a drain.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_drained: bool,
+    /// Whether it has the default check, or gets it once its port is open.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_default_check: bool,
     /// An operator's weight. `instance` has it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub set_weight: Option<WeightOverride>,
@@ -94,6 +103,9 @@ impl SavedInstance {
             warning_weight: None,
             checks,
             maintenance: None,
+            is_of_machine: false,
+            is_drained: false,
+            has_default_check: false,
             set_weight: None,
             has_statements: false,
             inherited_maintenance: None,

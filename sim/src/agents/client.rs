@@ -230,7 +230,7 @@ impl SimulatedClient {
             }
             (ModelEffect::Renew, _) => self.agent = next,
             (_, AgentAnswer::NotFound | AgentAnswer::TryAgain) => {}
-            (_, AgentAnswer::Done) => {
+            (_, AgentAnswer::Done | AgentAnswer::Unsaved) => {
                 self.model.acknowledge(effect);
                 if effect == ModelEffect::Remove && self.has_lasting_removals() {
                     self.removal = Some(RemovalModel::new(agent));

@@ -14,7 +14,7 @@ use tidings_writes::last_run::RunEnd;
 
 use super::disk::AgentDisk;
 use super::plan::{AgentCondition, AgentFault, HistoryPlan};
-use super::process::{AgentAnswer, AgentProcess, AgentRequest};
+use super::process::{AgentAnswer, AgentProcess, AgentRequest, LocalRequest};
 use crate::world::{HostIndex, World, WorldConfig, check};
 
 /// An agent that has reached no member by then starts alone.
@@ -166,6 +166,25 @@ impl AgentFleet {
         }
         self.work(agent);
         self.follow_inputs();
+    }
+
+    /// Like [`request`](Self::request), but also for the member that is no agent.
+    pub(super) fn request_at_member(&mut self, host: HostIndex, client: usize, request: LocalRequest) {
+        if let Some(process) = &mut self.hosts[host].process {
+            process.request(&mut self.world, client, request.into(), &WriteRights::OPEN);
+        }
+        self.work(host);
+        self.follow_inputs();
+    }
+
+    /// Gives the members on `others` the IP address of that on `host`.
+    pub(super) fn share_machine(&mut self, host: HostIndex, others: &[HostIndex]) {
+        others.iter().for_each(|other| self.world.move_beside(*other, host));
+        self.follow_inputs();
+    }
+
+    pub(super) fn is_ready(&mut self, host: HostIndex) -> bool {
+        self.world.node_mut(host).is_some_and(|node| Node::is_ready(node))
     }
 
     /// Runs the next event that is due by `end`.

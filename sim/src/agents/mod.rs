@@ -4,7 +4,7 @@
 //! save a copy before it publishes it, and read back what it has acknowledged. After the faults, all views must agree
 //! with the model, and exactly one agent must hold each instance. All the time, entries must be listed without a gap,
 //! removals must show as soon as their records arrive, writes without rights must be refused, and saved health must
-//! not pass for proof of health.
+//! not pass for proof of health. Each seed also has a history [on one machine](one_machine).
 
 #[cfg(test)]
 mod cases;
@@ -14,6 +14,7 @@ mod entries;
 mod fleet;
 mod long_faults;
 mod model;
+mod one_machine;
 mod plan;
 mod process;
 mod removals;
@@ -35,6 +36,7 @@ use tidings_core::view::PackedEntry;
 use self::client::{BUSY_AGAIN_FOR, ClientKind, SERVICE, SESSION_TTL_S, SimulatedClient};
 use self::fleet::{AgentFleet, GivenAnswer};
 use self::model::ModelEffect;
+use self::one_machine::OneMachineHistory;
 use self::plan::{AgentFault, BUSY_FOR, HistoryPlan};
 use crate::report::panic_message;
 use crate::trace::DisplayTime;
@@ -89,7 +91,7 @@ fn run_history(seed: u64) -> HistoryOutcome {
     }
     let clients = (0..CLIENTS).map(|number| draw_client(number, &plan, &mut rng)).collect();
     let mut run = HistoryRun::new(AgentFleet::new(seed, &plan), clients, rng);
-    let result = catch_unwind(AssertUnwindSafe(|| run.run(&plan)));
+    let result = catch_unwind(AssertUnwindSafe(|| run.run(&plan).and_then(|()| OneMachineHistory::run(seed))));
     let violation = result.unwrap_or_else(|panic| Err(panic_message(panic.as_ref()))).err();
     HistoryOutcome {
         seed,
@@ -260,6 +262,8 @@ impl HistoryRun {
 
     fn hear_answers(&mut self) -> Result<(), String> {
         for GivenAnswer { agent, client: number, answer } in self.fleet.take_answers() {
+            // No such history ends a process before its disk works again.
+            let answer = if answer == AgentAnswer::Unsaved { AgentAnswer::Done } else { answer };
             let client = &mut self.clients[number];
             let effect = client.hear(answer, agent, (agent + 1) % self.fleet.agents_len(), self.fleet.now());
             let is_routine = effect == ModelEffect::Renew && answer == AgentAnswer::Done;

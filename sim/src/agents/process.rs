@@ -8,7 +8,7 @@ use tidings_core::effect::{Input, InputError, Report};
 use tidings_core::ledger::{LedgerBounds, NamedLease, SessionKey, SharedId};
 use tidings_core::member_writes::{MemberWrites, ProgramWrites};
 use tidings_core::node::OWN_CHANGES_PER_SECOND;
-use tidings_core::own::{FieldChange, Maintenance};
+use tidings_core::own::{FieldChange, Maintenance, OwnerKind};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
 use tidings_core::view::{Service, View};
@@ -16,7 +16,8 @@ use tidings_writes::checks::{CHECK_TEXT_BYTES_MAX, Check, CheckKind, CheckOutcom
 use tidings_writes::last_run::RunEnd;
 use tidings_writes::ledger::Removal;
 use tidings_writes::{
-    AgentSetup, AgentWrites, Lease, LocalServiceError, Origin, WriteRights, WriteTicket, lease_check_id,
+    AgentSetup, AgentWrites, ExistingInstance, Lease, LocalServiceError, MaintenanceReach, Origin, RemovalReach,
+    ServiceDefinition, WriteRights, WriteTicket, lease_check_id,
 };
 
 use super::client::SERVICE;
@@ -40,11 +41,31 @@ pub(super) enum AgentRequest {
     Remove(Removal),
     Close(SessionKey),
     Change(SharedId, FieldChange),
+    Local(LocalRequest),
+}
+
+/// A request about what only one member has.
+#[derive(Clone, Debug)]
+pub(super) enum LocalRequest {
+    /// A program takes this too.
+    Register(Box<Instance>),
+    Withdraw(Key),
+    Set(Key, FieldChange),
+    Drain(Key),
+    MaintainMachine(Option<Maintenance>),
+}
+
+impl From<LocalRequest> for AgentRequest {
+    fn from(request: LocalRequest) -> Self {
+        Self::Local(request)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum AgentAnswer {
     Done,
+    /// The write is made, but a restart may lose it.
+    Unsaved,
     NotFound,
     /// Nothing was changed.
     TryAgain,
@@ -127,6 +148,12 @@ impl AgentProcess {
         self.agent()?.published(key).map(|record| Instance::clone(&record))
     }
 
+    /// The same for an instance of a program.
+    pub(super) fn held_by_program(&mut self, key: &Key) -> Option<Arc<Instance>> {
+        let own = self.writes().own();
+        own.get(key).map(|instance| own.record_of(instance))
+    }
+
     pub(super) fn take_answers(&mut self) -> Vec<(usize, AgentAnswer)> {
         std::mem::take(&mut self.answers)
     }
@@ -145,11 +172,12 @@ impl AgentProcess {
     pub(super) fn load(mut self, world: &mut World, condition: AgentCondition, has_program: bool) -> Self {
         self.follow(world);
         let ProcessWrites::Program(member) = self.writes else { return self };
-        let setup = AgentSetup { name: "agent".into(), describe_weights: |_, _, _| None };
+        let setup = AgentSetup { name: format!("agent-{}", self.host).into(), describe_weights: |_, _, _| None };
         let saved = self.disk.as_mut().map(|disk| disk.recover(world.now()));
         let rows = saved.as_ref().map(|saved| saved.instances.clone()).unwrap_or_default();
         let mut agent = AgentWrites::start(*member, setup, saved);
         while agent.restore_next().is_none() {}
+        agent.announce_agent();
         if let Some(disk) = &mut self.disk {
             disk.machine.check_start(&rows, &agent, world.now());
             if has_program {
@@ -181,7 +209,13 @@ impl AgentProcess {
 
     pub(super) fn request(&mut self, world: &mut World, client: usize, request: AgentRequest, rights: &WriteRights) {
         self.follow(world);
-        let ProcessWrites::Agent(agent) = &mut self.writes else { return };
+        let agent = match (&mut self.writes, &request) {
+            (ProcessWrites::Agent(agent), _) => agent,
+            (ProcessWrites::Program(program), AgentRequest::Local(LocalRequest::Register(instance))) => {
+                return program.own.put(program.own.successor(instance.clone().into(), OwnerKind::Program, 0));
+            }
+            (ProcessWrites::Program(_), _) => return,
+        };
         match (&request, &mut self.disk) {
             (AgentRequest::Register(instance, _), Some(disk)) => disk.machine.note_sign_of_life(&instance.id),
             (AgentRequest::Renew(id, _), Some(disk)) => disk.machine.note_sign_of_life(id),
@@ -219,8 +253,9 @@ impl AgentProcess {
         }
         for (ticket, answer) in agent.take_answers() {
             let answer = match answer {
-                // No history ends a process before its disk works again.
-                Ok(()) | Err(LocalServiceError::NotSaved(_)) => AgentAnswer::Done,
+                Ok(()) => AgentAnswer::Done,
+                Err(LocalServiceError::NotSaved(_)) => AgentAnswer::Unsaved,
+                Err(LocalServiceError::RegistrationNotSaved(_)) => AgentAnswer::TryAgain,
                 Err(_) => AgentAnswer::Lost,
             };
             self.answers.extend(self.clients.remove(&ticket).map(|client| (client, answer)));
@@ -297,6 +332,7 @@ fn write(agent: &mut AgentWrites, request: AgentRequest, rights: &WriteRights) -
             let copy = agent.ledger().current(&id).ok_or(AgentAnswer::NotFound)?.instance.unpack();
             agent.state_change(&copy, change, rights)
         }
+        AgentRequest::Local(request) => write_locally(agent, request, rights),
     };
     written.map_err(|error| match error {
         LocalServiceError::UnknownInstance { .. } | LocalServiceError::UnknownCheck { .. } => AgentAnswer::NotFound,
@@ -304,12 +340,32 @@ fn write(agent: &mut AgentWrites, request: AgentRequest, rights: &WriteRights) -
     })
 }
 
+fn write_locally(
+    agent: &mut AgentWrites,
+    request: LocalRequest,
+    rights: &WriteRights,
+) -> Result<WriteTicket, LocalServiceError> {
+    match request {
+        LocalRequest::Register(instance) => {
+            let definition = ServiceDefinition::new(*instance, Origin::Client);
+            agent.register(definition, ExistingInstance::Replace, rights).map(|(ticket, _)| ticket)
+        }
+        LocalRequest::Withdraw(id) => agent.deregister(&id, rights),
+        LocalRequest::Set(id, change) => agent.set(&id, change, rights),
+        LocalRequest::Drain(id) => {
+            let (_, drain) = agent.begin_drain(&id, RemovalReach::UntilNow, rights)?;
+            agent.end_drain(drain, rights)
+        }
+        LocalRequest::MaintainMachine(wish) => agent.set_member_maintenance(wish, MaintenanceReach::Machine, rights),
+    }
+}
+
 fn set_condition(agent: &mut AgentWrites, condition: AgentCondition) {
     let written = match condition {
         AgentCondition::Healthy => Ok(()),
         AgentCondition::InMaintenance => {
             let maintenance = Maintenance { reason: AGENT_REASON.into(), until_ms: None };
-            agent.set_member_maintenance(Some(maintenance), &WriteRights::OPEN).map(drop)
+            agent.set_member_maintenance(Some(maintenance), MaintenanceReach::Agent, &WriteRights::OPEN).map(drop)
         }
         AgentCondition::Unwell => {
             let check = Check::new(CheckKind::Told).with_id("disk").with_initial(Level::Critical);

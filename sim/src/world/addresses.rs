@@ -20,6 +20,14 @@ impl World {
         self.announce_address(host);
     }
 
+    /// Gives a host the IP address of another one, with a port of its own. Only its member can tell: faults stay apart.
+    pub(crate) fn move_beside(&mut self, host: HostIndex, other: HostIndex) {
+        let mut addr = self.hosts[other].addr;
+        addr.set_port(addr.port() + 1 + host as u16);
+        self.hosts.take_address(host, addr);
+        self.announce_address(host);
+    }
+
     /// Sets whether the member on `host` advertises an address at which no other reaches it. Its datagrams still leave
     /// from the address of the host, and answers to that address arrive.
     pub(crate) fn set_misadvertising(&mut self, host: HostIndex, misadvertises: bool) {

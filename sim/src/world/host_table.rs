@@ -42,6 +42,11 @@ impl HostTable {
         self.hosts.get(host).map_or_else(|| address(host), |host| host.addr)
     }
 
+    pub(super) fn take_address(&mut self, host: HostIndex, addr: SocketAddr) {
+        self.hosts[host].addr = addr;
+        self.taken.insert(addr, host);
+    }
+
     pub(super) fn swap_addresses(&mut self, one: HostIndex, other: HostIndex) {
         let addrs = (self.hosts[one].addr, self.hosts[other].addr);
         (self.hosts[other].addr, self.hosts[one].addr) = addrs;

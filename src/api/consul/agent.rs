@@ -15,6 +15,7 @@ use super::conversion::{uuid, worst};
 use super::filter::{CHECKS, INSTANCES};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
+use super::warnings::{SERVICE_FIELDS, require_check_or_known_fields};
 use super::{ConsulApi, JSON, check_definition, empty_ok, owned, register};
 use crate::operations;
 use crate::state::HttpState;
@@ -329,7 +330,9 @@ pub(super) async fn register(
         false => ExistingInstance::KeepChecks,
     };
     let body = JsonBody::of(&said)?;
-    api.http.services.register(register::service(body, query.value("ns"))?, existing).await?;
+    let definition = register::service(body, query.value("ns"))?;
+    require_check_or_known_fields(&definition, body, SERVICE_FIELDS)?;
+    api.http.services.register(definition, existing).await?;
     api.warnings.examine_service(body);
     Ok(empty_ok())
 }
@@ -367,7 +370,7 @@ pub(super) async fn maintenance(
     State(http): State<Arc<HttpState>>,
     query: QueryString,
 ) -> Result<Response, ErrorResponse> {
-    http.services.set_member_maintenance(maintenance_of(&query)?).await?;
+    http.services.set_machine_maintenance(maintenance_of(&query)?).await?;
     Ok(empty_ok())
 }
 

@@ -210,7 +210,7 @@ fn kind_fields(body: JsonBody<'_>) -> impl Iterator<Item = &'static str> {
 }
 
 /// Whether this is what a client sends for a field that its program has not set.
-fn is_blank(value: &Value) -> bool {
+pub(super) fn is_blank(value: &Value) -> bool {
     match value {
         Value::Null => true,
         Value::Bool(is_set) => !is_set,

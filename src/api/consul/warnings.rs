@@ -1,13 +1,15 @@
-//! Warns of registrations that this agent accepts and Consul refuses, because they probably have a mistake.
+//! Finds the parts of a registration that Consul refuses. They get a warning, unless they may be a lost check.
 
 use std::net::IpAddr;
 
-use super::check_definition::{DEREGISTER_AFTER_MIN, consul_check_ignored};
+use super::check_definition::{DEREGISTER_AFTER_MIN, consul_check_ignored, is_blank};
 use crate::warning_log::{WARNINGS_MAX, WarningLog, shortened};
 use tidings_agent_base::formats::json_body::JsonBody;
+use tidings_agent_base::http::error_response::ErrorResponse;
+use tidings_agent_base::services::ServiceDefinition;
 
 /// The fields that Consul, in any version, takes in a registration at the agent.
-const SERVICE_FIELDS: &[&str] = &[
+pub(super) const SERVICE_FIELDS: &[&str] = &[
     "address",
     "check",
     "checks",
@@ -28,6 +30,39 @@ const SERVICE_FIELDS: &[&str] = &[
     "token",
     "weights",
 ];
+
+/// The same for a registration in the catalog.
+pub(super) const CATALOG_FIELDS: &[&str] = &[
+    "address",
+    "check",
+    "checks",
+    "datacenter",
+    "id",
+    "locality",
+    "namespace",
+    "node",
+    "nodemeta",
+    "partition",
+    "peername",
+    "service",
+    "skipnodeupdate",
+    "taggedaddresses",
+    "token",
+    "writerequest",
+];
+
+/// An unknown field may be a misspelt check, without which the instance would pass for ever.
+pub(super) fn require_check_or_known_fields(
+    definition: &ServiceDefinition,
+    body: JsonBody<'_>,
+    known: &[&str],
+) -> Result<(), ErrorResponse> {
+    let unknown = body.unknown(known).find(|(_, value)| !is_blank(value));
+    let Some((field, _)) = unknown.filter(|_| definition.checks.is_empty()) else { return Ok(()) };
+    let next = "name a check Check or Checks, or leave the field out";
+    let field = shortened(field);
+    Err(ErrorResponse::bad_request(format!("the field {field:?} is unknown, and the service has no check; {next}")))
+}
 
 #[derive(Default)]
 pub(super) struct RegistrationWarnings(WarningLog);

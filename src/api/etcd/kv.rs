@@ -21,7 +21,7 @@ use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::services::LocalServiceError;
 use tidings_agent_base::services::requester::{Requester, require_service};
 use tidings_core::ledger::{IdSpace, Retention, SharedId};
-use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::records::Instance;
 use tidings_writes::ledger::Removal;
 
 /// Maximum number of operations in a transaction, as in etcd.
@@ -72,21 +72,12 @@ fn sort(found: &mut [&KeyValue], request: &RangeRequest) {
 
 pub(super) async fn put(api: &EtcdApi, request: &PutRequest) -> Result<PutResponse, Status> {
     let (instance, previous) = check_put(api, request)?;
-    if !would_undo_drain(api, &instance) {
-        let registered = match lease_of(&instance) {
-            Some(NO_LEASE) => api.http.services.register_lasting(instance, Vec::new()).await.map_err(Into::into),
-            _ => api.sessions.register(instance).await,
-        };
-        registered.map_err(|error| lease::failed(api, error))?;
-    }
+    let registered = match lease_of(&instance) {
+        Some(NO_LEASE) => api.http.services.register_lasting(instance, Vec::new()).await.map_err(Into::into),
+        _ => api.sessions.register(instance).await,
+    };
+    registered.map_err(|error| lease::failed(api, error))?;
     Ok(PutResponse { header: api.keyspace.read().header(), prev_kv: previous.filter(|_| request.prev_kv) })
-}
-
-/// go-zero puts its key again when it sees the deletion that a drain causes.
-fn would_undo_drain(api: &EtcdApi, instance: &Instance) -> bool {
-    api.http.services.instance(&instance.id).is_some_and(|local| {
-        local.instance.status == InstanceStatus::Draining && lease_of(&local.instance) == lease_of(instance)
-    })
 }
 
 fn lease_of(instance: &Instance) -> Option<i64> {

@@ -21,8 +21,8 @@ use tidings_agent_base::services::owner::InstanceChange;
 use tidings_agent_base::services::requester::require_service;
 use tidings_agent_base::services::{Lease, LocalServiceError};
 use tidings_core::ledger::{IdSpace, Replica, Retention, SharedId};
-use tidings_core::own::FieldChange;
-use tidings_core::records::Instance;
+use tidings_core::own::{FieldChange, OperatorChanges};
+use tidings_core::records::{Instance, Key};
 use tidings_writes::ledger::Removal;
 
 pub(super) async fn register(
@@ -68,6 +68,7 @@ pub(super) async fn heartbeat(
     query: QueryString,
 ) -> Result<(), ErrorResponse> {
     let id = local_id(&named.app, &named.id);
+    take_over_if_drained(&api.http, &id).await?;
     let details = api.http.services.instance(&id).and_then(|local| EurekaDetails::of(&local.instance));
     let details = details
         .ok_or_else(|| ErrorResponse::not_found(format!("no client of Eureka has registered {:?} here", named.id)))?;
@@ -76,6 +77,22 @@ pub(super) async fn heartbeat(
         return Err(ErrorResponse::not_found("the instance has changed since it was registered; register it again"));
     }
     Ok(api.http.services.renew_lease(&id).await?)
+}
+
+/// A client that changes its agent registers again there, and that would end a drain.
+async fn take_over_if_drained(http: &HttpState, id: &Key) -> Result<(), LocalServiceError> {
+    if http.services.instance(id).is_some() {
+        return Ok(());
+    }
+    let copies = http.services.current_with_prefix(&SharedId::prefix_of_name(IdSpace::Eureka, id.as_str()));
+    let [copy] = &copies[..] else { return Ok(()) };
+    let mut instance = Arc::unwrap_or_clone(copy.instance.unpack());
+    let Some(details) = EurekaDetails::of(&instance).filter(|_| OperatorChanges::of(&instance).is_draining) else {
+        return Ok(());
+    };
+    let lease = Lease { ttl: Duration::from_secs(details.duration_s), deregister_after: http.apis.deregister_after };
+    details.write(&mut instance);
+    http.services.move_drained(instance, lease).await
 }
 
 pub(super) async fn cancel(

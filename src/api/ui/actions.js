@@ -33,10 +33,13 @@ import { shown } from './text.js';
 /** The longest drain that a client can ask of an agent, in milliseconds. */
 const DRAIN_MAX = 600000;
 
+const ENDS_AT_RESTART =
+  'This ends if the member that has the instance restarts without a data directory, as a program usually does.';
+
 /** @type {Action} */
 const WEIGHT = {
   word: 'Change weight',
-  effect: 'The instances of a service get calls in proportion to their weights.',
+  effect: `The instances of a service get calls in proportion to their weights. ${ENDS_AT_RESTART}`,
   method: 'PUT',
   route: '/weight',
   field: {
@@ -51,7 +54,7 @@ const WEIGHT = {
 /** @type {Action} */
 const START_MAINTENANCE = {
   word: 'Start maintenance',
-  effect: 'The instance stays registered, but gets no calls until you end the maintenance.',
+  effect: `The instance stays registered, but gets no calls until you end the maintenance. ${ENDS_AT_RESTART}`,
   method: 'PUT',
   route: '/maintenance',
   field: {
@@ -65,7 +68,7 @@ const START_MAINTENANCE = {
 /** @type {Action} */
 const END_MAINTENANCE = {
   word: 'End maintenance',
-  effect: 'The instance gets calls again if it is healthy. A maintenance of its whole member does not end.',
+  effect: 'The instance gets calls again if it is healthy. A maintenance of its machine does not end.',
   method: 'DELETE',
   route: '/maintenance',
 };

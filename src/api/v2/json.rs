@@ -46,6 +46,7 @@ pub(super) fn member_json(http: &HttpState, member: &Member) -> MemberJson {
         state: member.state,
         ended: member.has_ended,
         is_self: member.peer.id == http.registry.id(),
+        is_agent: http.services.with_writes(|writes| writes.instances().is_agent(member.peer.id)),
         evidence_ms: evidence_ms(http, member),
         generation: member.peer.generation.to_string(),
         software: Arc::clone(&member.software),

@@ -178,7 +178,9 @@ async fn livez(State(http): State<Arc<HttpState>>) -> Response {
 
 async fn readyz(State(http): State<Arc<HttpState>>) -> Response {
     let is_draining = || http.registry.seam().is_draining().then(|| "the agent is draining".to_owned());
-    match http.why_unready().or_else(is_draining) {
+    let is_checking = *http.services.first_results_awaited().borrow();
+    let is_checking = || is_checking.then(|| "the checks of the agent have not all run yet".to_owned());
+    match http.why_unready().or_else(is_draining).or_else(is_checking) {
         Some(why) => text(StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
         None if http.reader.is_alone() || http.fallback.is_active() => {
             text(StatusCode::OK, "ready, but alone: no member that it should join has answered yet\n")

@@ -148,9 +148,10 @@ fn only_owner(http: &HttpState, id: &Key, shared: &[Replica]) -> Result<NodeId, 
 }
 
 fn outcome(ChangedInstance { record, is_withdrawn, drain }: &ChangedInstance) -> String {
+    let end = super::write::drain_end(record);
     match (drain, is_withdrawn) {
         (Some(drain), _) => {
-            format!("is withdrawn; {} of {} members knew before that it was draining", drain.confirmed, drain.members)
+            format!("is {end}; {} of {} members knew before that it was draining", drain.confirmed, drain.members)
         }
         (None, true) => "is withdrawn".to_owned(),
         (None, false) => format!("has the status {} and weight {}", record.status.as_str(), record.weight),

@@ -67,6 +67,12 @@ pub(super) const FORCE_FORGET: Parameter = Parameter {
     schema: || json!({ "type": "boolean" }),
 };
 
+pub(super) const AGENT_ONLY: Parameter = Parameter {
+    name: "agent_only",
+    description: "Leave the instances of the programs on the agent's machine in service.",
+    schema: || json!({ "type": "boolean" }),
+};
+
 pub(super) const HEARTBEAT: Parameter = Parameter {
     name: "heartbeat",
     description: "Add a TTL check with the name `heartbeat`. After 10 s without a report, the instance gets calls only \

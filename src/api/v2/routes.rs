@@ -299,12 +299,13 @@ fn instance_writes() -> Vec<Operation> {
             .answers::<DoneJson>()
             .fails(&[404, 409, 500]),
         Operation::new(Method::PUT, "/v2/maintenance", write::maintain_all)
-            .about("maintain_all", "Put all instances of this agent into maintenance.")
+            .about("maintain_all", "Put this agent's instances, and those of its machine's programs, into maintenance.")
+            .with(&[AGENT_ONLY])
             .may_take::<MaintenanceRequestJson>()
             .answers::<DoneJson>()
             .fails(&[409, 500]),
         Operation::new(Method::DELETE, "/v2/maintenance", write::end_maintenance_all)
-            .about("end_maintenance_all", "End the maintenance of all instances of this agent.")
+            .about("end_maintenance_all", "End the maintenance of this agent and its machine.")
             .answers::<DoneJson>()
             .fails(&[409, 500]),
     ]

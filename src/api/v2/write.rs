@@ -144,6 +144,7 @@ fn check_of(spec: CheckSpecJson) -> Result<Check, ErrorResponse> {
 pub(super) fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
     let mut request: RegistrationRequestJson = read(said)?;
     let checks = std::mem::take(&mut request.checks);
+    let has_default_check = request.default_check.unwrap_or(true);
     if checks.len() > CHECKS_MAX {
         return Err(ErrorResponse::bad_request(format!("{} checks, the limit is {CHECKS_MAX}", checks.len())));
     }
@@ -158,6 +159,7 @@ pub(super) fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefin
     let instance = instance(request).map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
     let mut definition = ServiceDefinition::new(instance, Origin::Client);
     definition.warning_weight = warning_weight;
+    definition.has_default_check = has_default_check;
     for check in checks {
         definition.checks.push(check_of(check)?);
     }
@@ -165,7 +167,7 @@ pub(super) fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefin
 }
 
 fn instance(request: RegistrationRequestJson) -> Result<Instance, InstanceError> {
-    let RegistrationRequestJson { id, address, weight, own_status, fields, checks: _, warning_weight: _ } = request;
+    let RegistrationRequestJson { id, address, weight, own_status, fields, .. } = request;
     let host = address.host.filter(|host| !matches!(host, Host::Name(name) if name.is_empty()));
     let address = Endpoint { host: host.unwrap_or(Host::WILDCARD), port: address.port };
     let mut instance = Instance::new(fields.service, address)?.with_id(&id);
@@ -294,14 +296,20 @@ pub(super) async fn end_maintenance(
 
 pub(super) async fn maintain_all(
     State(http): State<Arc<HttpState>>,
+    query: QueryString,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    http.services.set_member_maintenance(Some(maintenance(said)?)).await?;
-    Ok(done("all instances of this agent are in maintenance"))
+    let maintenance = Some(maintenance(said)?);
+    if query.flag("agent_only")? {
+        http.services.set_member_maintenance(maintenance).await?;
+        return Ok(done("all instances of this agent are in maintenance"));
+    }
+    http.services.set_machine_maintenance(maintenance).await?;
+    Ok(done("the instances of this agent, and those of the programs on its machine, are in maintenance"))
 }
 
 pub(super) async fn end_maintenance_all(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
-    http.services.set_member_maintenance(None).await?;
+    http.services.set_machine_maintenance(None).await?;
     Ok(done("the maintenance of this agent has ended"))
 }
 
@@ -309,6 +317,15 @@ fn drain_timeout(http: &HttpState, said: Value) -> Result<Duration, ErrorRespons
     let DrainRequestJson { timeout_ms } = read(said)?;
     let asked = check_range("timeout_ms", timeout_ms, 0, DRAIN_MAX_MS)?;
     Ok(asked.map_or_else(|| http.config.drain_timeout(), Duration::from_millis))
+}
+
+/// What a drain has made of an instance, whose last record this is.
+pub(super) fn drain_end(record: &Instance) -> &'static str {
+    if record.meta.contains_key(Instance::DRAINED) {
+        "drained, and stays so while its client runs"
+    } else {
+        "withdrawn"
+    }
 }
 
 pub(super) async fn drain_instance(
@@ -323,7 +340,8 @@ pub(super) async fn drain_instance(
     }
     let drained = http.services.drain(&Key::from(id.as_str()), timeout).await?;
     let (confirmed, members) = (drained.confirmed, drained.members);
-    Ok(done(format!("instance {id:?} is withdrawn; {confirmed} of {members} members knew before that it was draining")))
+    let end = http.services.instance(&Key::from(id.as_str())).map_or("withdrawn", |local| drain_end(&local.instance));
+    Ok(done(format!("instance {id:?} is {end}; {confirmed} of {members} members knew before that it was draining")))
 }
 
 pub(super) async fn report_check(

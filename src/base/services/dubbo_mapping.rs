@@ -195,10 +195,10 @@ impl DubboMapping {
         if self.services.instance(&record.id).is_some_and(|local| local.instance.meta == record.meta) {
             return Ok(());
         }
-        match self.services.register(ServiceDefinition::new(record, Origin::Client), ExistingInstance::Replace).await {
-            Ok(_) | Err(LocalServiceError::NotSaved(_)) => Ok(()),
-            Err(error) => Err(error),
-        }
+        self.services
+            .register(ServiceDefinition::new(record, Origin::Client), ExistingInstance::Replace)
+            .await
+            .map(drop)
     }
 
     /// The pairs, with all changes of the view so far.

@@ -90,17 +90,13 @@ mod tests {
         ];
         let external = ExternalNode { node: "rds".into(), address: "10.0.0.9".into(), id: "db-1".into() };
         let registered = SavedInstance {
-            inherited_maintenance: None,
-            withheld: None,
             id: Key::from("w"),
             instance: Some(web),
             wildcards: None,
             external: Some(external),
             warning_weight: Some(3),
             checks: kinds.map(check).to_vec(),
-            maintenance: None,
-            set_weight: None,
-            has_statements: false,
+            ..SavedInstance::member()
         };
         let ends = Maintenance { reason: "disk".into(), until_ms: Some(1_700_000_000_000) };
         let set_weight = Some(WeightOverride { weight: 0, instead_of: 1 });

@@ -11,11 +11,14 @@ mod check_tasks;
 #[doc(hidden)]
 pub mod dubbo_mapping;
 mod files;
+mod first_results;
 mod listener_watch;
 mod local_instance;
+mod machine_maintenance;
 mod maintenance;
 #[doc(hidden)]
 pub mod owner;
+mod port_watch;
 #[doc(hidden)]
 pub mod requester;
 mod run_file;
@@ -42,7 +45,7 @@ use tidings_core::own::{FieldChange, InstanceChange};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::view::StopReason;
 use tidings_writes::last_run::RunEnd;
-use tidings_writes::{AgentWrites, BatchError, RemovalReach};
+use tidings_writes::{AgentWrites, BatchError, MaintenanceReach, RemovalReach};
 
 use self::access::{check_id_of_check, check_ids_of_checks};
 pub use self::files::SERVICES_BYTES_MAX;
@@ -133,17 +136,17 @@ impl LocalServices {
     /// published. Dropping the future does not cancel the registration.
     ///
     /// # Errors
-    /// See [`LocalServiceError`]. Only after [`LocalServiceError::NotSaved`] is the instance registered nevertheless.
+    /// See [`LocalServiceError`]. Nothing is registered then.
     pub async fn register(
         &self,
         definition: ServiceDefinition,
         existing: ExistingInstance,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
         let rights = &self.shared.rights();
-        let (service, origin) = (Arc::clone(&definition.instance.service), definition.origin);
+        let service = Arc::clone(&definition.instance.service);
         let begun = check_ids_of_checks(&definition.checks)
             .and_then(|()| self.shared.begin(|writes| writes.register(definition, existing, rights)));
-        self.note_registration(&service, origin, begun.is_ok());
+        self.note_registration(&service, begun.is_ok());
         let (pending, id) = begun?;
         self.shared.answer(pending).await?;
         self.require_instance(&id)
@@ -157,13 +160,13 @@ impl LocalServices {
         existing: ExistingInstance,
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
         let rights = &self.shared.rights();
-        let stated: Vec<_> = definitions.iter().map(|one| (Arc::clone(&one.instance.service), one.origin)).collect();
+        let stated: Vec<_> = definitions.iter().map(|one| Arc::clone(&one.instance.service)).collect();
         let checked = definitions.iter().enumerate().try_for_each(|(index, definition)| {
             check_ids_of_checks(&definition.checks).map_err(|error| BatchError { index: Some(index), error })
         });
         let begun =
             checked.and_then(|()| self.shared.begin(|writes| writes.register_all(definitions, existing, rights)));
-        stated.iter().for_each(|(service, origin)| self.note_registration(service, *origin, begun.is_ok()));
+        stated.iter().for_each(|service| self.note_registration(service, begun.is_ok()));
         let (pending, ids) = begun?;
         self.shared.answer(pending).await?;
         Ok(ids.iter().map(|id| self.require_instance(id)).collect::<Result<_, _>>()?)
@@ -190,6 +193,7 @@ impl LocalServices {
     /// Withdraws an instance without losing a call. The agent publishes that the instance is draining, waits until all
     /// members know this, waits a moment longer for calls in progress, and then withdraws the instance. After `timeout`
     /// it withdraws the instance in any case. If the id is registered again during the drain, the new instance stays.
+    /// One whose client sends heartbeats stays as draining until they end, or until it is registered again.
     ///
     /// # Errors
     /// As for [`deregister`](Self::deregister). After [`LocalServiceError::Refused`] and
@@ -261,10 +265,20 @@ impl LocalServices {
     /// makes the record of an instance too large: nothing changed. After [`LocalServiceError::NotSaved`] the change is
     /// made, but not saved.
     pub async fn set_member_maintenance(&self, maintenance: Option<Maintenance>) -> Result<(), LocalServiceError> {
+        self.set_maintenance_of_all(maintenance, MaintenanceReach::Agent).await
+    }
+
+    async fn set_maintenance_of_all(
+        &self,
+        maintenance: Option<Maintenance>,
+        reach: MaintenanceReach,
+    ) -> Result<(), LocalServiceError> {
         let rights = &self.shared.rights();
         let maintenance = maintenance.map(Into::into);
         let what = InstanceChange::from(FieldChange::Maintenance(maintenance.clone())).in_words();
-        self.shared.change(None, what, |writes| Ok((writes.set_member_maintenance(maintenance, rights)?, ()))).await
+        self.shared
+            .change(None, what, |writes| Ok((writes.set_member_maintenance(maintenance, reach, rights)?, ())))
+            .await
     }
 
     /// Adds a check to an instance, or to the member if `instance` is `None`. A check of the member affects all its
@@ -272,7 +286,7 @@ impl LocalServices {
     /// output stay.
     ///
     /// # Errors
-    /// See [`LocalServiceError`]. Only after [`LocalServiceError::NotSaved`] is the check added nevertheless.
+    /// See [`LocalServiceError`]. Nothing is added then.
     pub async fn add_check(
         &self,
         instance: Option<&Key>,
@@ -417,14 +431,8 @@ impl LocalServices {
         self.instance(id).ok_or_else(|| LocalServiceError::unknown(id))
     }
 
-    fn note_registration(&self, service: &str, origin: Origin, is_made: bool) {
+    fn note_registration(&self, service: &str, is_made: bool) {
         self.registry().seam().service_counters().note_registration(service, is_made);
-        if origin == Origin::Client && self.shared.saver.is_none() {
-            self.shared.loss_warning.call_once(|| {
-                tracing::warn!(target: SERVICES_LOG, "services that are registered over HTTP or by command are lost at a \
-                    restart: this agent has no data directory; give it one with --data-dir");
-            });
-        }
     }
 }
 

@@ -185,6 +185,8 @@ impl LocalServices {
             InstanceChange::Drain(timeout) => {
                 let record = record()?;
                 let drained = self.drain_up_to(id, timeout, RemovalReach::ThisReplica, rights.clone()).await?;
+                let staying = self.instance(id).filter(|local| local.instance.meta.contains_key(Instance::DRAINED));
+                let record = staying.map_or(record, |local| Instance::clone(&local.instance));
                 return Ok(ChangedInstance::withdrawn(record, Some(drained)));
             }
             InstanceChange::Deregister => {

@@ -48,7 +48,8 @@ impl RunFile {
     /// and the journals report a disk that fails.
     pub(super) fn note(&mut self, end: RunEnd) {
         if self.written != Some(end) {
-            if LAST_RUN.write(&self.dir, &[LastRun { boot_id: boot_id(), end }]).is_err() {
+            let run = LastRun { boot_id: boot_id(), end };
+            if LAST_RUN.write(&self.dir, &[&run]).is_err() && LAST_RUN.overwrite(&self.dir, &run).is_err() {
                 return;
             }
             self.written = Some(end);

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot, watch};
@@ -35,8 +35,6 @@ pub(super) struct LocalServicesInner {
     pub(super) registry: Registry,
     pub(super) signals: Arc<WriteSignals>,
     pub(super) saver: Option<ServicesSaver>,
-    /// Ensures that the log warns only once that there is no data directory.
-    pub(super) loss_warning: Once,
     /// The runtime on which checks, saves and drains run.
     pub(super) runtime: Handle,
     /// Keeps other writes away while a caller's function changes an instance. The member need not wait for that.
@@ -50,6 +48,7 @@ pub(super) struct WriteSignals {
     pub(super) changed_services: LocalChanges,
     pub(super) output_revision: AtomicU64,
     pub(super) has_reload_failed: AtomicBool,
+    pub(super) awaits_first_results: watch::Sender<bool>,
     pub(super) save_is_due: Notify,
 }
 
@@ -83,8 +82,7 @@ impl LocalServicesInner {
             None => (None, None),
         };
         let (signals, runtime) = (Arc::default(), Handle::current());
-        let shared =
-            Arc::new(Self { registry, signals, saver, loss_warning: Once::new(), runtime, turn: Mutex::default() });
+        let shared = Arc::new(Self { registry, signals, saver, runtime, turn: Mutex::default() });
         shared.registry.seam().extend_writes(|member| RunningWrites::new(&shared, member, saved));
         let weak = Arc::downgrade(&shared);
         shared

@@ -141,7 +141,11 @@ impl ServicesSaver {
         let dir = self.dir.clone();
         let close = async {
             let mut files = Arc::clone(&self.saved).lock_owned().await;
-            let may_note_run = files.may_note_run(shared);
+            // While all checks pass, no level that a full disk has left can be too good.
+            let may_note_run = files.may_note_run(shared) || shared.with(|writes| writes.do_all_checks_pass());
+            for (id, row) in shared.with(AgentWrites::take_outdated_rows) {
+                files.services.set(id.as_str(), row.as_ref());
+            }
             let write = move || {
                 // Another member may have locked the data directory since this one has stopped.
                 let Ok(_lock) = (!is_locked).then(|| data_dir::lock(&dir)).transpose() else { return Ok(()) };

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::owner::Asker;
 use super::requester::rights_of_token;
 use super::shared::unless_only_unsaved;
-use super::{Lease, LocalServiceError, LocalServices, Origin};
+use super::{Lease, LocalServiceError, LocalServices};
 use crate::checks::CheckOutcome;
 use tidings_core::ledger::{IdSpace, NamedLease, Replica, SessionKey};
 use tidings_core::records::{Instance, InstanceStatus, Key};
@@ -74,9 +74,15 @@ impl LocalServices {
         let service = Arc::clone(&instance.service);
         let begun =
             self.shared.begin(|writes| writes.register_leased(instance, lease, rights).map(|ticket| (ticket, ())));
-        self.note_registration(&service, Origin::Client, begun.is_ok());
-        // A client that got an error would not renew the instance, although it is registered.
-        self.shared.answer(begun?.0).await.or_else(unless_only_unsaved)
+        self.note_registration(&service, begun.is_ok());
+        self.shared.answer(begun?.0).await
+    }
+
+    /// Takes over the drained instance of another agent, whose client has sent a heartbeat here. It stays drained.
+    #[doc(hidden)]
+    pub async fn move_drained(&self, replica: Instance, lease: Lease) -> Result<(), LocalServiceError> {
+        let rights = &self.shared.rights();
+        self.shared.write(|writes| writes.move_drained(replica, lease, rights)).await
     }
 
     /// Starts the lease of an instance anew, even if it has run out.
@@ -188,7 +194,7 @@ impl Sessions {
             let renewed = writes.renew_session(self.key(id), self.status_of, self.deregister_after, rights);
             renewed.map(|renewed| (renewed.ticket, renewed))
         })?;
-        shared.answer(pending).await.or_else(unless_only_unsaved)?;
+        shared.answer(pending).await?;
         Ok(Renewal { terms: SessionTerms { id, ttl: renewal.ttl }, at: renewal.at })
     }
 

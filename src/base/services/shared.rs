@@ -9,7 +9,7 @@ use super::access::check_ids_of_checks;
 use super::owner::{Asker, ChangeError, InstanceChange};
 use super::requester::{Requester, require_service};
 use super::running::LocalServicesInner;
-use super::{LocalServiceError, LocalServices, Origin};
+use super::{LocalServiceError, LocalServices};
 use crate::checks::Check;
 use tidings::driver::operator::ChangedInstance;
 use tidings_core::ledger::{Rank, Replica, SharedId};
@@ -62,7 +62,7 @@ impl LocalServices {
         let service = Arc::clone(&instance.service);
         let begun =
             self.shared.begin(|writes| writes.register_lasting(instance, checks, rights).map(|ticket| (ticket, ())));
-        self.note_registration(&service, Origin::Client, begun.is_ok());
+        self.note_registration(&service, begun.is_ok());
         self.shared.answer(begun?.0).await
     }
 
@@ -188,7 +188,10 @@ impl LocalServices {
                 answer => drained = answer.ok(),
             }
         }
-        self.remove_up_to(rank, removals, asker).await?;
+        // The holder keeps an instance with a lease, because its client would register it again.
+        if drained.is_none() || replica.lease.is_none() {
+            self.remove_up_to(rank, removals, asker).await?;
+        }
         Ok(drained.unwrap_or_else(|| ChangedInstance::withdrawn(instance, None)))
     }
 

@@ -39,6 +39,10 @@ crate::counters::counters! {
         entries_lost: "agent_entries_lost" => Gauge,
         /// Registered services that a restart loses, because the agent has no data directory.
         lost_at_restart: "agent_lost_at_restart" => Gauge,
+        /// 1 if the agent could not make its default data directory, and so refuses registrations without a lease.
+        lacks_directory: "agent_lacks_directory" => Gauge,
+        /// 1 while the agent or its machine is in a maintenance without a time limit.
+        open_maintenance: "agent_open_maintenance" => Gauge,
         /// Removals and operators' changes of shared instances that the agent keeps.
         statements: "agent_statements" => Gauge,
         /// Entries without a lease that are not published: they were probably removed, or their holder was revoked.
@@ -83,6 +87,8 @@ impl LocalServiceStats {
             unsaved: counts.unsaved,
             entries_lost: counts.entries_lost,
             lost_at_restart: counts.lost_at_restart,
+            lacks_directory: counts.lacks_directory,
+            open_maintenance: counts.open_maintenance,
             statements: counts.statements,
             withheld: counts.withheld,
             taken_on: counts.taken_on,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::running::PendingAnswer;
-use super::{LocalServiceError, LocalServices, Origin};
+use super::{LocalServiceError, LocalServices};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, Key};
 use tidings_writes::saved::WithheldCause;
@@ -96,7 +96,7 @@ impl LocalServices {
             WithheldAction::Discard => self.shared.begin(|writes| writes.discard_withheld(id).map(|one| (one, ()))),
             WithheldAction::Register => {
                 let begun = self.shared.begin(|writes| writes.register_withheld(id, rights).map(|one| (one, ())));
-                self.note_registration(service, Origin::Client, begun.is_ok());
+                self.note_registration(service, begun.is_ok());
                 begun
             }
         };

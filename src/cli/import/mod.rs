@@ -3,7 +3,7 @@
 mod hcl;
 mod tables;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -60,7 +60,7 @@ enum ImportSource {
     /// Convert the service definitions of a Consul agent
     ///
     /// Prints tables of services for tidings.toml. What tidings has no counterpart for is printed as a comment, and on
-    /// standard error, with its file and key.
+    /// standard error, with its file and key. The exit code is 1 if a service loses a check.
     ///
     /// Example: tidings import consul /etc/consul.d >> tidings.toml
     Consul {
@@ -80,7 +80,7 @@ enum ImportSource {
 ///
 /// # Errors
 /// A file cannot be read or is malformed, there is no address for a service without one, or `--strict` is given and
-/// something is left out. Nothing is converted then.
+/// something is left out. Nothing is converted then. If only a check is lost, the rest is printed.
 pub(super) fn run(args: &ImportArgs) -> Result<String, CliFailure> {
     let ImportSource::Consul { paths, address, strict } = &args.from;
     let mut files = Vec::new();
@@ -99,7 +99,13 @@ pub(super) fn run(args: &ImportArgs) -> Result<String, CliFailure> {
         let text = "nothing is imported, because --strict allows nothing to be left out; see the lines above";
         return Err(CliFailure::new(Exit::Failed, text));
     }
-    Ok(import.text())
+    if import.unchecked.is_empty() {
+        return Ok(import.text());
+    }
+    let _ = std::io::stdout().write_all(import.text().as_bytes());
+    let services = import.unchecked.into_iter().map(|id| format!("{id:?}")).collect::<Vec<_>>().join(", ");
+    let next = "write a check for each into the printed tables, or remove it from Consul's file";
+    Err(CliFailure::new(Exit::Failed, format!("a check of {services} is not imported; {next}")))
 }
 
 /// The files that a Consul agent reads at this path. It ignores all but regular files with its endings.
@@ -175,11 +181,19 @@ struct ConsulImport<'a> {
     /// Each check with the id of its service. As in Consul, a check stays when its service is replaced.
     checks: LatestById<(String, Check)>,
     notes: Vec<String>,
+    /// The services that have lost a check, or a field that may have been one.
+    unchecked: BTreeSet<String>,
 }
 
 impl<'a> ConsulImport<'a> {
     fn of(files: &[(String, Value)], address: &'a Advertise) -> Result<Self, CliFailure> {
-        let mut import = Self { address, services: LatestById::new(), checks: LatestById::new(), notes: Vec::new() };
+        let mut import = Self {
+            address,
+            services: LatestById::new(),
+            checks: LatestById::new(),
+            notes: Vec::new(),
+            unchecked: BTreeSet::new(),
+        };
         let mut checks = Vec::new();
         for (file, content) in files {
             let body = JsonBody::of(content).map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
@@ -252,6 +266,10 @@ impl<'a> ConsulImport<'a> {
         }
         // The checks that are left out have a number too.
         let checks = self.objects(&place, body, CHECK_LISTS);
+        let has_misspelt_check = body.unknown(SERVICE_KEYS).any(|(key, _)| key.to_lowercase().contains("check"));
+        if has_misspelt_check || CHECK_LISTS.iter().any(|key| body.objects(key).is_err()) {
+            self.unchecked.insert(id.clone());
+        }
         for (number, check) in (1..).zip(&checks) {
             let default_id = if checks.len() == 1 { format!("service:{id}") } else { format!("service:{id}:{number}") };
             self.check(&format!("{place}: check {}", label(*check)), *check, &id, &default_id);
@@ -272,13 +290,14 @@ impl<'a> ConsulImport<'a> {
 
     fn check(&mut self, place: &str, body: JsonBody<'_>, service: &str, default_id: &str) {
         let with_id = |check: Check| if check.id.is_empty() { check.with_id(default_id) } else { check };
-        let check = match consul_check(body).map(with_id) {
+        let converted = consul_check(body).map(with_id).map_err(|error| error.to_string());
+        let check = match converted.and_then(|one| one.check().map(|()| one).map_err(|error| error.to_string())) {
             Ok(check) => check,
-            Err(error) => return self.note(place, &format!("not imported: {error}")),
+            Err(error) => {
+                self.unchecked.insert(service.to_owned());
+                return self.note(place, &format!("not imported: {error}"));
+            }
         };
-        if let Err(error) = check.check() {
-            return self.note(place, &format!("not imported: {error}"));
-        }
         for (key, reason) in consul_check_ignored(body) {
             self.note(&format!("{place}: {key}"), &format!("not imported, because {reason}"));
         }
@@ -432,6 +451,7 @@ mod tests {
         for (index, check) in expected.checks.iter_mut().enumerate().skip(1) {
             check.id = format!("service:web-1:{}", index + 1).into();
         }
+        expected.has_default_check = true;
         let mut content = service;
         content["checks"] = checks.into();
         let import = imported(&[("web.json", json!({ "service": content }))]);

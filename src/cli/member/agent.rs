@@ -8,7 +8,7 @@ use tidings::registry::Registry;
 use tidings_agent_api::server::HttpServer;
 use tidings_agent_base::dns::DnsServer;
 use tidings_agent_base::fallback::Fallback;
-use tidings_agent_base::services::{ExistingInstance, LocalServiceError, LocalServices};
+use tidings_agent_base::services::{ExistingInstance, LocalServices};
 use tidings_agent_base::sources::Sources;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::scope::LookupScope;
@@ -40,8 +40,7 @@ impl Agent {
         let fixed = args.isolation.fixed_list()?;
         let builder = args.instance_budget.into_iter().fold(builder, tidings::registry::Builder::instance_budget);
         // The node prints the instances of every namespace and group.
-        let registry =
-            builder.drain_delay(args.drain_delay).for_agent().start_diagnosed().await?.scoped(LookupScope::all());
+        let registry = builder.for_agent().start_diagnosed().await?.scoped(LookupScope::all());
         if args.http.has_tokens() {
             // The saved instances are published before the HTTP server, which knows the exact rule, is open.
             registry.seam().operator_desk().require_tokens(TokenRule::Always);
@@ -88,14 +87,9 @@ impl Agent {
     pub(crate) async fn register_services(&self, args: &NodeArgs) -> Result<(), CliFailure> {
         for definition in &args.service {
             let name = Arc::clone(&definition.instance.service);
-            match self.services.register(definition.clone(), ExistingInstance::KeepClientChecks).await {
-                // After `NotSaved` the instance is registered, but could not be saved. The log already contains this
-                // error.
-                Ok(_) | Err(LocalServiceError::NotSaved(_)) => {}
-                Err(error) => {
-                    leave_without_drain(&self.registry).await;
-                    return Err(CliFailure::new(Exit::Failed, format!("service {name:?}: {error}")));
-                }
+            if let Err(error) = self.services.register(definition.clone(), ExistingInstance::KeepClientChecks).await {
+                leave_without_drain(&self.registry).await;
+                return Err(CliFailure::new(Exit::Failed, format!("service {name:?}: {error}")));
             }
         }
         self.registry.seam().operator_desk().end_start();

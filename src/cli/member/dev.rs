@@ -48,6 +48,7 @@ pub(crate) fn option(option: Arg) -> Arg {
         "http" => option.default_value(HTTP),
         "dns" => option.default_value(DNS),
         "join" | "service" | "data_dir" => option,
+        "drain_delay" => option.default_value("0s").hide(true),
         _ => option.hide(true),
     }
 }

@@ -20,9 +20,11 @@ use super::notify::{Notify, ProcessLifetime};
 use super::reload::{NodeSettings, ReloadTarget};
 use super::reload_triggers::ReloadTriggers;
 use super::restart::{self, EndSignals, Ending};
-use crate::settings::config::MemberSettings;
+use crate::CLI_LOG;
+use crate::settings::config::{self, MemberSettings};
 #[cfg(unix)]
 use crate::settings::data_dir_user::{DataDirUser, note_user_of};
+use crate::settings::default_data_dir;
 use crate::settings::node_args::{ControlFrom, NodeArgs};
 use crate::settings::validate::validate;
 use tidings_client::exit::{CliFailure, Exit};
@@ -31,8 +33,9 @@ use tidings_client::output::printer::{PrintMode, Printer, REDRAW_EVERY};
 use tidings_client::output::{Closed, Output, print_to_stderr};
 
 /// Runs `tidings node`: starts the member, prints its view, and leaves the cluster when told to stop.
-pub(crate) async fn run(args: NodeArgs, settings: MemberSettings, output: &Output) -> Result<(), CliFailure> {
+pub(crate) async fn run(mut args: NodeArgs, settings: MemberSettings, output: &Output) -> Result<(), CliFailure> {
     let mode = args.print_mode();
+    args.wants_data_dir = args.is_agent() && !args.no_data_dir;
     run_in_mode(args, mode, settings, |_, _| String::new(), output).await
 }
 
@@ -57,14 +60,18 @@ pub(crate) async fn run_in_mode(
 async fn run_until_left(
     args: &mut NodeArgs,
     mode: PrintMode,
-    settings: MemberSettings,
+    mut settings: MemberSettings,
     greeting: impl FnOnce(&OwnMember, &AgentServers) -> String,
     output: &Output,
 ) -> Result<(), CliFailure> {
     let uncaught = |e| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {e}"));
     let mut signals = EndSignals::install().map_err(uncaught)?;
     let hangup = Hangup::install().map_err(uncaught)?;
-    let (member, plans) = validate(args, &settings.shown)?;
+    let has_directory = default_data_dir::apply(args, &mut settings.shown);
+    let (mut member, plans) = validate(args, &settings.shown)?;
+    if args.drain_delay.is_zero() || !config::is_default(&settings.shown, "drain_delay") {
+        member.builder = member.builder.drain_delay(args.drain_delay);
+    }
     let tokens = plans.http.as_ref().and_then(|plan| plan.tokens.clone());
     let settings = NodeSettings::new(args, settings.values, tokens)?;
     // `agent` must outlive the loop. If it were dropped before the member leaves, the member would first gossip that
@@ -75,7 +82,13 @@ async fn run_until_left(
         _ = signals.stop.next() => return Ok(()),
         () = output.closed() => return Ok(()),
     };
-    agent.services.watch_listeners();
+    if let Err(why) = has_directory {
+        tracing::warn!(target: CLI_LOG, "{why}; registrations without a lease are refused");
+        agent.services.with_writes(|writes| writes.refuse_unsaved(why.into()));
+    }
+    if args.is_agent() {
+        agent.services.with_writes(tidings_writes::AgentWrites::announce_agent);
+    }
     #[cfg(unix)]
     note_user_of(args.data_dir.as_deref(), DataDirUser::Node);
     tokio::select! {
@@ -88,6 +101,8 @@ async fn run_until_left(
         }
     }
     agent.services.discard_saved_levels();
+    agent.services.watch_listeners();
+    agent.services.await_first_results();
     agent.registry.seam().announce_restored();
     let servers = agent.open(plans).await?;
     let me = OwnMember {
@@ -99,7 +114,7 @@ async fn run_until_left(
         dns: servers.dns.as_ref().map(DnsServer::addr),
     };
     print_to_stderr(&greeting(&me, &servers));
-    let notify = Notify::start(&agent.registry, ProcessLifetime::EndsWithMember);
+    let notify = Notify::start(&agent.services, ProcessLifetime::EndsWithMember);
     let triggers = ReloadTriggers::new(hangup, servers.http.as_ref());
     let mut reloading = Reloading { triggers, settings, notify: &notify, http: servers.http.as_ref() };
     let counts = servers.dns.as_ref().map(DnsServer::counts);
@@ -135,6 +150,8 @@ async fn run_until_left(
     if let Some(within) = is_restart.then(|| restart::back_within(args)).flatten() {
         let limit = CONFIRM_WAIT_MAX + LEAVE_WAIT_MAX;
         notify.stopping(limit);
+        // The instances keep their calls, so no caller has anything to learn.
+        agent.registry.seam().skip_drain_delay();
         // The servers close first: once the member has left, its own view lacks the instances that the others keep.
         servers.close().await;
         let left = leave_within(limit, restart::leave(&agent.registry, within)).await;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use sd_notify::NotifyState;
 use tidings::registry::Registry;
+use tidings_agent_base::services::LocalServices;
 use tidings_core::membership::MemberState;
 use tidings_core::view::Status;
 use tokio::task::JoinHandle;
@@ -35,11 +36,16 @@ pub(crate) enum ProcessLifetime {
 
 impl Notify {
     /// Starts to send notifications.
-    pub(crate) fn start(registry: &Registry, lives: ProcessLifetime) -> Self {
+    pub(crate) fn start(services: &LocalServices, lives: ProcessLifetime) -> Self {
         let is_asked = std::env::var_os("NOTIFY_SOCKET").is_some();
         let is_ready = Arc::<AtomicBool>::default();
-        let task = is_asked.then(|| tokio::spawn(send_notifications(registry.clone(), lives, Arc::clone(&is_ready))));
-        Self { task, is_ready }
+        let (registry, mut is_checking) = (services.registry().clone(), services.first_results_awaited());
+        let notifications = send_notifications(registry, lives, Arc::clone(&is_ready));
+        let notify = async move {
+            drop(is_checking.wait_for(|is_checking| !is_checking).await);
+            notifications.await;
+        };
+        Self { task: is_asked.then(|| tokio::spawn(notify)), is_ready }
     }
 
     /// Reports that a reload of the configuration has begun. Call [`reloaded`](Self::reloaded) at its end.

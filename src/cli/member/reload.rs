@@ -272,7 +272,7 @@ impl NodeSettings {
                 continue;
             }
             match services.register(definition.clone(), ExistingInstance::KeepClientChecks).await {
-                Ok(_) | Err(LocalServiceError::NotSaved(_)) => {
+                Ok(_) => {
                     reloaded.registered.push(id.to_string());
                     self.registered.insert(id, definition);
                 }

@@ -56,7 +56,7 @@ pub(crate) fn back_within(args: &NodeArgs) -> Option<Duration> {
         return None;
     }
     if args.data_dir.is_none() {
-        tracing::warn!(target: CLI_LOG, "a restart keeps the services only with --data-dir; draining as for a stop");
+        tracing::warn!(target: CLI_LOG, "a restart keeps the services only with a data directory; draining as for a stop");
         return None;
     }
     Some(timeout)

@@ -5,6 +5,7 @@ pub(super) mod config_file;
 pub(super) mod config_location;
 #[cfg(unix)]
 pub(super) mod data_dir_user;
+pub(super) mod default_data_dir;
 pub(super) mod dns;
 pub(super) mod http;
 mod identity;

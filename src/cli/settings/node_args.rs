@@ -87,7 +87,7 @@ pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
 /// a line.
 ///
 /// SIGTERM or SIGINT drains the member, leaves the cluster and exits with code 0. A second signal ends the process at
-/// once. SIGUSR2 stops it for a restart: with --data-dir, its services keep their calls meanwhile.
+/// once. SIGUSR2 stops it for a restart, and its services keep their calls meanwhile.
 ///
 /// SIGHUP reads the configuration again: service, service_dir, tags, drain_timeout, log_level and the files of
 /// http_tokens, http_cert and http_key take effect at once. If another setting changed, the node reports that it
@@ -149,8 +149,19 @@ pub(crate) struct NodeArgs {
     service_dir: Option<PathBuf>,
 
     /// The directory for the state that survives a restart: the member's id, known members and registered instances
+    ///
+    /// By default an agent has one for its cluster and its name in $XDG_STATE_HOME/tidings, which is usually
+    /// ~/.local/state/tidings. A node that only prints the view has none, and neither have tidings dev and tidings run.
     #[arg(long, env = "TIDINGS_DATA_DIR", value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
+
+    /// Save nothing: a restart forgets registrations, maintenance, changed keys and revocations
+    #[arg(long, env = "TIDINGS_NO_DATA_DIR", conflicts_with = "data_dir")]
+    pub(crate) no_data_dir: bool,
+
+    /// Whether the member takes the default data directory if none is named.
+    #[arg(skip)]
+    pub(crate) wants_data_dir: bool,
 
     /// How long a drain may take before the member leaves the cluster
     ///
@@ -162,13 +173,14 @@ pub(crate) struct NodeArgs {
     /// How long a drain lasts at least, so that callers that poll learn of it
     ///
     /// A proxy that asks DNS or reads a template goes on calling for a moment. The services are draining during this
-    /// delay, and --drain-timeout counts from its end. A second signal or --drain-timeout 0s skips it.
-    #[arg(long, env = "TIDINGS_DRAIN_DELAY", value_name = "TIME", default_value = "0s", value_parser = parse_span)]
+    /// delay, and --drain-timeout counts from its end. A second signal or --drain-timeout 0s skips it. A member without
+    /// instances waits only if this is set.
+    #[arg(long, env = "TIDINGS_DRAIN_DELAY", value_name = "TIME", default_value = "3s", value_parser = parse_span)]
     pub(crate) drain_delay: Duration,
 
     /// How long the other members keep the services after SIGUSR2, until the agent is back [default: 30s]
     ///
-    /// This needs --data-dir. With 0s, SIGUSR2 drains as SIGTERM does.
+    /// This needs a data directory. With 0s, SIGUSR2 drains as SIGTERM does.
     #[arg(long, env = "TIDINGS_RESTART_TIMEOUT", value_name = "TIME", value_parser = parse_restart_timeout)]
     pub(crate) restart_timeout: Option<Duration>,
 
@@ -291,6 +303,12 @@ impl NodeArgs {
     fn serves_at_gossip_port(&self) -> bool {
         let served = self.http.addresses().chain(self.dns.dns);
         self.bind.port() != 0 && served.into_iter().any(|addr| addr.port() == self.bind.port())
+    }
+
+    /// Whether the node does more than print the view.
+    pub(crate) fn is_agent(&self) -> bool {
+        let has_services = !self.service.is_empty() || self.service_dir.is_some();
+        has_services || self.control.is_some() || self.dns.dns.is_some() || self.http.addresses().next().is_some()
     }
 
     /// Returns a builder for the member without its keys, and an estimate of how the member will work.

@@ -56,7 +56,7 @@ const NEEDS: &[(&str, &[&str])] = &[
 ];
 
 /// The beginnings of settings that only get a warning without one of some others, because that does no harm.
-const HAS_EFFECT_WITH: [(&str, &[&str]); 10] = [
+const HAS_EFFECT_WITH: [(&str, &[&str]); 9] = [
     ("http_", &["http"]),
     ("dns_", &["dns"]),
     ("xds_", &["xds"]),
@@ -64,7 +64,6 @@ const HAS_EFFECT_WITH: [(&str, &[&str]); 10] = [
     ("kubernetes_", &["kubernetes"]),
     ("record_", &["record"]),
     ("deregister_after", &["etcd", "eureka", "zookeeper", "nacos"]),
-    ("restart_timeout", &["data_dir"]),
     ("allow_readable_key_file", &["key_file"]),
     ("allow_readable_token_file", &["http_tokens"]),
 ];

@@ -28,7 +28,7 @@ patch 3, register 1              | 1             | 1             | 1            
 weight 7, patch 3                | 7*            | 3             | 3             | 3             | 3
 maint, patch 3                   | 3 maintenance | 3 maintenance | 3 maintenance | 3 maintenance | 3 maintenance
 deregister                       | gone          | gone          | gone          | gone          | gone
-drain                            | gone          | gone          | gone          | gone          | gone
+drain                            | gone          | gone          | gone          | 1 draining    | gone
 ";
 
 struct Members {

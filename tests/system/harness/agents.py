@@ -12,9 +12,12 @@ import http.client
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
+import uuid
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -33,6 +36,7 @@ Variables = Mapping[str, str | None]
 
 class Process(subprocess.Popen[bytes]):
     """A program that writes to the file `log`. Its variables are PATH and `env`, so it has no settings of the user.
+    An agent gets an empty default data directory.
 
     `stdout` is another file for its standard output. With `takes_input`, `tell` writes to its standard input.
     Leaving the context kills the program. If an exception is the reason, that also prints the end of its log.
@@ -49,7 +53,8 @@ class Process(subprocess.Popen[bytes]):
         **of_popen: Any,
     ) -> None:
         self.log_file = log
-        variables = {"PATH": os.environ["PATH"]}
+        self.state_home = Path(tempfile.gettempdir(), f"tidings-state-{uuid.uuid4().hex}")
+        variables = {"PATH": os.environ["PATH"], "XDG_STATE_HOME": str(self.state_home)}
         variables |= {name: value for name, value in (env or {}).items() if value is not None}
         stdin = subprocess.PIPE if takes_input else subprocess.DEVNULL
         with log.open("a") as errors, (stdout or log).open("a") as out:
@@ -59,6 +64,7 @@ class Process(subprocess.Popen[bytes]):
 
     def __exit__(self, failure: object, *_: object) -> None:
         self.stop(signal.SIGKILL)
+        shutil.rmtree(self.state_home, ignore_errors=True)
         if failure:
             print(f"--- {self.log_file.name}", *self.log().splitlines()[-LOG_LINES_SHOWN:], sep="\n", file=sys.stderr)
 

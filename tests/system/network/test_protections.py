@@ -240,7 +240,7 @@ def test_no_secret_is_in_an_output_or_a_file(machine):
         agent.stop(signal.SIGTERM)
     given = {"key", "tokens", "peer", "consul", "etcd", "kubernetes", "settings.toml", "wrong.toml"}
     files = [path for path in machine.folder.rglob("*") if path.is_file() and path.name not in given]
-    saved = [path for path in files if path.match("agent-1/services*") or path.match("agent-1/last-run*")]
+    saved = [path for path in files if path.match("agent-*/services*")]
     assert any("SECRET-query" in path.read_text() for path in saved)
     assert {stat.S_IMODE(path.stat().st_mode) for path in saved} == {0o600}
     outputs += [f"{path}: {path.read_text(errors='replace')}" for path in files if path not in saved]

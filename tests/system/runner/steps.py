@@ -22,6 +22,7 @@ BEHAVIOUR = [
     Step("beside-agent", "members start in any order, and after a new interface"),
     Step("addresses", "the advertised address on all kinds of machines; instances on loopback"),
     Step("protections", "other users, removed tokens, misspelt variables and secrets"),
+    Step("acknowledged", "default data directories, full disks, machines in maintenance, drains and default checks"),
     Step("hosts", "SRV records, port mapping, small MTU, IPv6", needs="dnsmasq"),
     Step("real-networks", "bridges, balancers, NAT and slow links"),
     Step("regions", "two regions under calls", 10, "openssl curl"),

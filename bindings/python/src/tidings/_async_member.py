@@ -5,7 +5,15 @@ import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Self, TypeVar, Unpack
 
-from tidings._base_member import DISCOVER_TIMEOUT, DRAIN_TIMEOUT, Answering, BaseMember, fail_query, failure_of_check
+from tidings._base_member import (
+    DISCOVER_TIMEOUT,
+    DRAIN_TIMEOUT,
+    Answering,
+    BaseMember,
+    fail_query,
+    failure_of_check,
+    starting,
+)
 from tidings._errors import describe, unless_forked
 from tidings._native import Object
 from tidings._process import process
@@ -70,9 +78,26 @@ class AsyncMember(BaseMember):
                 in_background(wait_async(self._native.call("watch_loop")))
         return self
 
-    async def register(self, service: str, port: int, **fields: Unpack[InstanceFields]) -> AsyncRegistration:
-        """Offers an instance of a service to all members."""
-        return AsyncRegistration(await wait_async(self._native.call("register", service, port, fields)))
+    async def register(
+        self,
+        service: str,
+        port: int,
+        *,
+        check: Callable[[], object] | None = None,
+        check_every: float | None = None,
+        check_timeout: float | None = None,
+        **fields: Unpack[InstanceFields],
+    ) -> AsyncRegistration:
+        """Offers an instance of a service to all members. With a `check`, it gets no call until that has passed."""
+        stated = starting(fields) if check else fields
+        instance = AsyncRegistration(await wait_async(self._native.call("register", service, port, stated)))
+        if check:
+            try:
+                instance.set_check(check, every=check_every, timeout=check_timeout)
+            except BaseException:
+                await instance.withdraw()
+                raise
+        return instance
 
     async def discover(self, service: str | Service, timeout: float = DISCOVER_TIMEOUT) -> list[Instance]:
         """Waits until the service has healthy instances. Raises `NoInstanceError` after the timeout."""

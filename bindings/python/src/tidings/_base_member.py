@@ -174,6 +174,11 @@ def fail_query(reply: Object, topic: str, error: Exception) -> None:
     reply.call("fail", describe(error))
 
 
+def starting(fields: InstanceFields) -> InstanceFields:
+    """The fields of an instance that gets no call until its check has passed."""
+    return {**fields, "status": "starting"} if fields.get("status", "passing") in ("passing", "warning") else fields
+
+
 def failure_of_check(result: object) -> str | None:
     if inspect.isawaitable(result):
         return "it has returned something to await; use an AsyncMember"

@@ -6,7 +6,15 @@ import inspect
 from collections.abc import Callable, Mapping, Sequence
 from typing import Self, Unpack
 
-from tidings._base_member import DISCOVER_TIMEOUT, DRAIN_TIMEOUT, Answering, BaseMember, fail_query, failure_of_check
+from tidings._base_member import (
+    DISCOVER_TIMEOUT,
+    DRAIN_TIMEOUT,
+    Answering,
+    BaseMember,
+    fail_query,
+    failure_of_check,
+    starting,
+)
 from tidings._errors import describe, unless_forked
 from tidings._native import Object
 from tidings._process import process
@@ -69,9 +77,26 @@ class Member(BaseMember):
                 self._note_start(wait(process().begin_start(self._settings, has_event_loop=False)))
         return self
 
-    def register(self, service: str, port: int, **fields: Unpack[InstanceFields]) -> Registration:
-        """Offers an instance of a service to all members."""
-        return Registration(wait(self._native.call("register", service, port, fields)))
+    def register(
+        self,
+        service: str,
+        port: int,
+        *,
+        check: Callable[[], object] | None = None,
+        check_every: float | None = None,
+        check_timeout: float | None = None,
+        **fields: Unpack[InstanceFields],
+    ) -> Registration:
+        """Offers an instance of a service to all members. With a `check`, it gets no call until that has passed."""
+        stated = starting(fields) if check else fields
+        instance = Registration(wait(self._native.call("register", service, port, stated)))
+        if check:
+            try:
+                instance.set_check(check, every=check_every, timeout=check_timeout)
+            except BaseException:
+                instance.withdraw()
+                raise
+        return instance
 
     def discover(self, service: str | Service, timeout: float = DISCOVER_TIMEOUT) -> list[Instance]:
         """Waits until the service has healthy instances. Raises `NoInstanceError` after the timeout."""

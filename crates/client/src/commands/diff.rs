@@ -118,6 +118,7 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
             // Each agent has its own time since which an import is stale.
             fields.remove("origin");
             fields.remove("is_self");
+            fields.remove("is_agent");
             fields.remove("kept");
             fields.remove("gets_calls");
             if fields.get("unhealthy_reason").is_some_and(|reason| reason == crate::output::calls::LOOPBACK) {

@@ -105,7 +105,8 @@ impl InstanceRequest<'_> {
         let next = match similar_id(api, self.target).await {
             Some(meant) => format!("did you mean {meant}?"),
             None if is_host && self.route == MAINTENANCE_ROUTE => {
-                "an address must be HOST:PORT; for a whole machine, ask its agent with --machine".to_owned()
+                "an address must be HOST:PORT; for a whole machine, run tidings maint there without an instance"
+                    .to_owned()
             }
             None if is_host => "an address must be HOST:PORT".to_owned(),
             None => "tidings get SERVICE lists the ids".to_owned(),
@@ -209,7 +210,7 @@ pub(super) async fn show_result<T>(answer: &Answer<T>, line: &str, screen: &Scre
 }
 
 /// Port 0 means that an instance has none.
-fn has_port(instance: &Instance, port: u16) -> bool {
+pub(super) fn has_port(instance: &Instance, port: u16) -> bool {
     port != 0 && (instance.address.port == port || instance.ports.values().any(|named| *named == port))
 }
 

@@ -1,4 +1,4 @@
-//! The maintenance of a whole machine: of its agent, and of the instances that other members have there.
+//! `maint --machine`: the maintenance of a machine, and of each instance there that this does not reach.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use tidings_core::records::{Host, InstanceStatus};
 use super::http::{AgentClient, percent_encoded};
 use super::instance_request::{InstanceRequest, MAINTENANCE_ROUTE};
 use super::{Screen, maintenance_end};
-use crate::exit::CliFailure;
+use crate::exit::{CliFailure, Exit};
 use crate::output::print_to_stderr;
 use crate::output::table::printable;
 use crate::v2::{
@@ -37,18 +37,19 @@ pub(super) async fn set_maintenance(
     });
     let agent = api.read::<AgentJson>("/v2/agent").await?.member;
     let own: RegistrationsJson = api.read("/v2/registrations").await?;
+    let mut of_agent = Ok(());
     // A plain `maint on` advises this command, so its maintenance is replaced unless it has a reason.
     match own.maintenance.filter(|one| !one.reason.is_empty() && !one.reason.starts_with(REASON)) {
         Some(other) => print_to_stderr(&format!(
             "warning: the agent keeps its own maintenance {:?}; it ends with tidings maint off, or at its time limit\n",
             other.reason
         )),
-        None => {
-            let answer = api.send(method.clone(), "/v2/maintenance", body.as_ref(), Duration::ZERO).await?;
-            if screen.is_table() {
-                screen.done(&answer).await?;
-            }
-        }
+        None => match api.send(method.clone(), "/v2/maintenance", body.as_ref(), Duration::ZERO).await {
+            Ok(answer) if screen.is_table() => screen.done(&answer).await?,
+            // The disk may be full, and that must not leave the other instances in service.
+            Err(failure) if failure.exit == Exit::Failed => of_agent = Err(failure),
+            answer => drop(answer?),
+        },
     }
     let mut instances = instances_beside(api, &agent).await?;
     // A lease that has run out hides a maintenance in the status.
@@ -68,6 +69,8 @@ pub(super) async fn set_maintenance(
         &separate,
         "it ends with tidings maint off INSTANCE, or at its time limit",
     );
+    // A program that obeys its agent needs no maintenance of its own, which a plain `maint off` would not end.
+    instances.retain(|one| !(begins && one.member_id != agent.member_id && is_in_machine_maintenance(one)));
     let imported: Vec<_> = instances.extract_if(.., |one| one.origin.is_some()).collect();
     warn("these are imported, and stay as they are", &imported, "change them in their source");
     let down: Vec<_> = instances.extract_if(.., |one| !one.member_state.is_present() && !is_entry(one)).collect();
@@ -88,9 +91,13 @@ pub(super) async fn set_maintenance(
     })?;
     if begins {
         maintenance_end::warn_of_agent(api).await;
-        maintenance_end::warn_of_owners(api, &changed).await;
+        maintenance_end::warn_of_owners(api, &changed, "maintenance").await;
     }
-    Ok(())
+    of_agent
+}
+
+fn is_in_machine_maintenance(one: &InstanceJson) -> bool {
+    matches!(&one.record.status, InstanceStatus::Maintenance(why) if why.starts_with(REASON))
 }
 
 /// Names the instances of the machine that the beginning or the end of its agent's maintenance does not reach.
@@ -102,9 +109,7 @@ pub(super) async fn warn_of_rest(api: &AgentClient, has_begun: bool) {
             warn("these still get calls on this machine", &instances, "tidings maint on --machine takes them out too");
         }
         Ok(mut instances) => {
-            instances.retain(
-                |one| matches!(&one.record.status, InstanceStatus::Maintenance(why) if why.starts_with(REASON)),
-            );
+            instances.retain(is_in_machine_maintenance);
             warn("these stay in the machine's maintenance", &instances, "tidings maint off --machine ends it");
         }
         // The change is made, so this is no reason to fail.

@@ -12,6 +12,7 @@ mod fixture;
 mod http;
 mod instance_request;
 mod keys;
+mod last_instances;
 mod machine;
 mod maintenance_end;
 mod messaging;

@@ -26,6 +26,7 @@ pub(super) fn registration(definition: &ServiceDefinition) -> Result<Registratio
         warning_weight: definition.warning_weight,
         own_status: if_unusual(instance.status, InstanceStatus::Passing).map(|status| status.to_string()),
         checks: definition.checks.iter().map(check).collect::<Result<_, _>>()?,
+        default_check: if_unusual(definition.has_default_check, true),
         fields: InstanceFields {
             service: instance.service,
             version: instance.version,

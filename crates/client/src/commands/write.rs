@@ -7,18 +7,19 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tidings_core::records::Instance;
 use tidings_writes::ServiceDefinition;
-use tidings_writes::checks::Check;
 
 use super::answer::Answer;
-use super::http::percent_encoded;
+use super::http::{AgentClient, percent_encoded};
 use super::instance_request::{DRAIN_ROUTE, InstanceRequest, MAINTENANCE_ROUTE, show_result};
+use super::last_instances::TakenOut;
 use super::read::member_result;
 use super::registration_body::registration;
 use super::show::joined;
-use super::{Common, machine, maintenance_end};
+use super::{Common, Screen, machine, maintenance_end};
 use crate::exit::{CliFailure, Exit};
 use crate::output::Output;
 use crate::output::table;
+use crate::spec::check::CheckChoice;
 use crate::spec::parse_span;
 use crate::spec::{self, check};
 use crate::v2::{
@@ -63,8 +64,8 @@ pub struct RegisterArgs {
     address: Option<String>,
 
     /// A health check, such as http://127.0.0.1:8080/health; repeatable: the worst result counts; --help lists all keys
-    #[arg(long, value_name = "CHECK", value_parser = check::parse, long_help = check::HELP)]
-    check: Vec<Check>,
+    #[arg(long, value_name = "CHECK", value_parser = check::parse_or_none, long_help = check::HELP)]
+    check: Vec<CheckChoice>,
 }
 
 impl RegisterArgs {
@@ -118,6 +119,9 @@ pub struct DeregisterArgs {
 }
 
 /// Take instances out of service for maintenance, or back in.
+///
+/// Without an instance, this is for the agent's machine: for the agent's instances, and for those of tidings run and of
+/// programs that embed tidings, also if they start later.
 #[derive(Debug, clap::Args)]
 pub struct MaintArgs {
     #[command(flatten)]
@@ -130,13 +134,21 @@ pub struct MaintArgs {
     #[arg(value_enum)]
     switch: MaintenanceSwitch,
 
-    /// The id of an instance, or HOST:PORT for all instances at that address; without it, all instances of this agent
+    /// The id of an instance, or HOST:PORT for all instances at that address
     #[arg(value_parser = super::target::name)]
     instance: Option<String>,
 
-    /// All instances on the agent's machine, also those of tidings run and of programs that embed tidings
+    /// Only the instances of the agent, and not those of the programs on its machine
+    #[arg(long, conflicts_with_all = ["instance", "member", "machine"])]
+    agent_only: bool,
+
+    /// Also the instances that other agents have at the address of this machine now
     #[arg(long, conflicts_with_all = ["instance", "member"])]
     machine: bool,
+
+    /// Change nothing, and name the services that would lose their last instance
+    #[arg(long)]
+    dry_run: bool,
 
     /// The reason; every client of the cluster can read it
     #[arg(long, value_name = "TEXT")]
@@ -193,6 +205,10 @@ pub struct DrainArgs {
     /// [default: that of the agent]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     drain_timeout: Option<Duration>,
+
+    /// Change nothing, and name the services that would lose their last instance
+    #[arg(long)]
+    dry_run: bool,
 }
 
 /// Let the agent join the cluster of the given members.
@@ -243,7 +259,7 @@ pub struct ForgetArgs {
 pub(super) async fn register(args: RegisterArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
     let mut definition = args.definition()?;
-    definition.checks.extend(args.check);
+    args.check.into_iter().for_each(|check| check.add_to(&mut definition));
     let wish = json!(registration(&definition)?);
     let answer: Answer<OneRegistrationJson> =
         api.send(Method::POST, "/v2/registrations", Some(&wish), Duration::ZERO).await?;
@@ -276,25 +292,38 @@ pub(super) async fn deregister(args: DeregisterArgs, output: &Output) -> Result<
 }
 
 pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFailure> {
-    if args.switch == MaintenanceSwitch::Off && (args.reason.is_some() || args.r#for.is_some()) {
-        return Err(CliFailure::new(Exit::Usage, "maint off takes neither --reason nor --for"));
+    if args.switch == MaintenanceSwitch::Off && (args.reason.is_some() || args.r#for.is_some() || args.dry_run) {
+        return Err(CliFailure::new(Exit::Usage, "maint off takes none of --reason, --for and --dry-run"));
     }
     let (api, screen) = args.common.open(output)?;
-    let wish = MaintenanceRequestJson { reason: args.reason.unwrap_or_default(), for_ms: args.r#for.map(millis) };
+    let taken = match &args.instance {
+        _ if args.switch == MaintenanceSwitch::Off => return set_maintenance(&args, &api, &screen).await,
+        Some(target) => TakenOut::Target(target, args.owner.member.as_deref()),
+        None if args.agent_only => TakenOut::Agent,
+        None if args.machine => TakenOut::Machine,
+        None => TakenOut::Programs,
+    };
+    taken.with_notice(&api, &screen, args.dry_run, set_maintenance(&args, &api, &screen)).await
+}
+
+async fn set_maintenance(args: &MaintArgs, api: &AgentClient, screen: &Screen<'_>) -> Result<(), CliFailure> {
+    let begins = args.switch == MaintenanceSwitch::On;
+    let reason = args.reason.clone().unwrap_or_default();
+    let wish = MaintenanceRequestJson { reason, for_ms: args.r#for.map(millis) };
     if args.machine {
-        return machine::set_maintenance(&api, &screen, (args.switch == MaintenanceSwitch::On).then_some(wish)).await;
+        return machine::set_maintenance(api, screen, begins.then_some(wish)).await;
     }
     let wish = json!(wish);
-    let (method, body) = match args.switch {
-        MaintenanceSwitch::On => (Method::PUT, Some(&wish)),
-        MaintenanceSwitch::Off => (Method::DELETE, None),
-    };
+    let (method, body) = if begins { (Method::PUT, Some(&wish)) } else { (Method::DELETE, None) };
     let Some(id) = &args.instance else {
-        screen.done(&api.send(method, "/v2/maintenance", body, Duration::ZERO).await?).await?;
-        if args.switch == MaintenanceSwitch::On {
-            maintenance_end::warn_of_agent(&api).await;
+        let path = if begins && args.agent_only { "/v2/maintenance?agent_only=true" } else { "/v2/maintenance" };
+        screen.done(&api.send(method, path, body, Duration::ZERO).await?).await?;
+        if begins {
+            maintenance_end::warn_of_agent(api).await;
         }
-        machine::warn_of_rest(&api, args.switch == MaintenanceSwitch::On).await;
+        if !args.agent_only {
+            machine::warn_of_rest(api, begins).await;
+        }
         return Ok(());
     };
     let line = |record: &Instance| match args.switch {
@@ -302,9 +331,9 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         MaintenanceSwitch::Off => format!("{id} is {}", record.status.as_str()),
     };
     let request = args.owner.request(method, id, MAINTENANCE_ROUTE, body);
-    let changed = request.change(&api, &screen, |answer: &ChangeAnswer| answer.line(line)).await?;
-    if args.switch == MaintenanceSwitch::On {
-        maintenance_end::warn_of_owners(&api, &changed).await;
+    let changed = request.change(api, screen, |answer: &ChangeAnswer| answer.line(line)).await?;
+    if begins {
+        maintenance_end::warn_of_owners(api, &changed, "maintenance").await;
     }
     Ok(())
 }
@@ -313,23 +342,31 @@ pub(super) async fn weight(args: WeightArgs, output: &Output) -> Result<(), CliF
     let (api, screen) = args.common.open(output)?;
     let wish = json!(WeightJson { weight: args.weight });
     let line = |answer: &ChangeAnswer| answer.line(|_| format!("{} has weight {}", args.instance, args.weight));
-    args.owner.request(Method::PUT, &args.instance, "/weight", Some(&wish)).change(&api, &screen, line).await.map(drop)
+    let request = args.owner.request(Method::PUT, &args.instance, "/weight", Some(&wish));
+    maintenance_end::warn_of_owners(&api, &request.change(&api, &screen, line).await?, "new weight").await;
+    Ok(())
 }
 
 pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
+    let target = |target| TakenOut::Target(target, args.owner.member.as_deref());
+    let taken = args.instance.as_deref().map_or(TakenOut::Agent, target);
+    taken.with_notice(&api, &screen, args.dry_run, request_drain(&args, &api, &screen)).await
+}
+
+async fn request_drain(args: &DrainArgs, api: &AgentClient, screen: &Screen<'_>) -> Result<(), CliFailure> {
     let wish = json!(DrainRequestJson { timeout_ms: args.drain_timeout.map(millis) });
     let patience = args.drain_timeout.unwrap_or_default() + DRAIN_DEFAULT + EXTRA_TIMEOUT;
     if let Some(id) = &args.instance {
         let request = InstanceRequest { patience, ..args.owner.request(Method::POST, id, DRAIN_ROUTE, Some(&wish)) };
-        return request.change(&api, &screen, |answer: &DoneJson| answer.done.clone()).await.map(drop);
+        return request.change(api, screen, |answer: &DoneJson| answer.done.clone()).await.map(drop);
     }
     let drained: Answer<DrainedJson> = api.send(Method::POST, "/v2/drain", Some(&wish), patience).await?;
     let silent = joined(drained.unconfirmed.iter().map(|one| format!("{} ({})", one.member, one.reason)), ", ");
     let silent = if silent.is_empty() { silent } else { format!("; not confirmed by {silent}") };
     let line = format!("drained within {} ms: {} members confirmed{silent}", drained.took_ms, drained.confirmed);
     let left = format!("{} calls and {} tasks", drained.calls_left, drained.tasks_left);
-    show_result(&drained, &line, &screen).await?;
+    show_result(&drained, &line, screen).await?;
     if drained.clean {
         return Ok(());
     }

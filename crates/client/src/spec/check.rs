@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use tidings_core::grammar::parse_bool;
+use tidings_writes::ServiceDefinition;
 use tidings_writes::checks::url::without_secrets;
 use tidings_writes::checks::{
     AliasCheck, Check, CheckError, CheckKind, CommandLine, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
@@ -24,6 +25,9 @@ Targets:
   alias:INSTANCE          the same as an instance of this agent
   member:NAME[/INSTANCE]  the same as a member, or an instance there
   'exec:COMMAND'          code 0 passes, 1 warns, others are critical
+  none                    no check, not even the default one
+
+Without a check, an instance on the agent's machine is critical while its TCP port is closed, once that was open.
 
 Keys:
   interval=10s  timeout=5s  initial=critical
@@ -90,6 +94,23 @@ pub enum CheckSpecError {
     NotOfKind { key: String, kind: &'static str },
     #[error(transparent)]
     Check(#[from] CheckError),
+}
+
+/// A check, or the word `none`.
+#[derive(Clone, Debug)]
+pub struct CheckChoice(Option<Check>);
+
+impl CheckChoice {
+    /// Gives a service the check, or takes its default check.
+    pub fn add_to(self, definition: &mut ServiceDefinition) {
+        definition.has_default_check &= self.0.is_some();
+        definition.checks.extend(self.0);
+    }
+}
+
+/// Parses a check, or the word `none`.
+pub fn parse_or_none(text: &str) -> Result<CheckChoice, CheckSpecError> {
+    Ok(CheckChoice((text.trim() != "none").then(|| parse(text)).transpose()?))
 }
 
 /// Parses the text of a health check, and validates the check.

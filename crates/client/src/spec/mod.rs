@@ -115,10 +115,10 @@ pub fn parse_service(spec: &str) -> Result<ServiceDefinition, SpecError> {
         }
     }
     instance.check()?;
-    let mut definition = ServiceDefinition::new(instance, Origin::Program);
+    let mut definition = with_default_check(instance);
     for (field, value) in &pairs {
         match field {
-            SpecKey::Check => definition.checks.push(check::parse(value)?),
+            SpecKey::Check => check::parse_or_none(value)?.add_to(&mut definition),
             SpecKey::WarningWeight => definition.warning_weight = Some(weight(field, value)?),
             _ => {}
         }
@@ -130,7 +130,13 @@ pub fn parse_service(spec: &str) -> Result<ServiceDefinition, SpecError> {
 pub fn parse_service_address(service: &str, address: &str) -> Result<ServiceDefinition, SpecError> {
     let instance = Instance::new(service, endpoint(&SpecKey::Addr, address)?)?;
     instance.check()?;
-    Ok(ServiceDefinition::new(instance, Origin::Program))
+    Ok(with_default_check(instance))
+}
+
+fn with_default_check(instance: Instance) -> ServiceDefinition {
+    let mut definition = ServiceDefinition::new(instance, Origin::Program);
+    definition.has_default_check = true;
+    definition
 }
 
 /// Parses the short form `SERVICE:PORT` of an instance at the address of the member.

@@ -123,6 +123,10 @@ pub struct RegistrationRequestJson {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = CHECKS_MAX))]
     pub checks: Vec<CheckSpecJson>,
+    /// Whether an instance on the agent's machine without `checks` gets a TCP check, from the first time that its port
+    /// accepts a connection; true by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub default_check: Option<bool>,
     #[serde(flatten)]
     pub fields: InstanceFields,
 }

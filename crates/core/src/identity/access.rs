@@ -11,7 +11,7 @@ use crate::records::{Instance, PackedInstance};
 const RESERVED_PREFIX: &str = "tidings-";
 
 /// What may follow [`RESERVED_PREFIX`] in any instance, because it concerns only that instance.
-const HARMLESS_KEYS: [&str; 6] = ["weight-set", "stalled", "flapping", "lease-expired", "consul", "machine"];
+const HARMLESS_KEYS: [&str; 7] = ["weight-set", "drained", "stalled", "flapping", "lease-expired", "consul", "machine"];
 
 /// Instances of this group say which applications provide an interface of Dubbo.
 const MAPPING_GROUP: &str = "dubbo-mapping";

@@ -35,7 +35,7 @@ pub use role::LedgerRole;
 pub use store::{KeptStatement, LearnedFrom, StatementClass, StatementStore};
 
 use crate::membership::NodeId;
-use crate::own::{Maintenance, OperatorChanges};
+use crate::own::OperatorChanges;
 use crate::records::Instance;
 pub use crate::records::shared::*;
 use crate::time::{ClockReading, Time};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::records::shared::metadata::{OPERATOR_CHANGES, WEIGHT_SET};
-use crate::records::shared::{IdSpace, StatusOverride, WeightOverride};
+use crate::records::shared::{IdSpace, Maintenance, StatusOverride, WeightOverride};
 use crate::records::{Instance, InstanceStatus};
 use crate::time::{ClockReading, Time};
 
@@ -60,16 +60,6 @@ impl From<FieldChange> for InstanceChange {
     fn from(change: FieldChange) -> Self {
         Self::Field(change)
     }
-}
-
-/// A maintenance, by the wall clock of one member.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Maintenance {
-    /// The reason, for people.
-    #[serde(default)]
-    pub reason: Arc<str>,
-    /// When it ends by itself, in milliseconds since the Unix epoch.
-    pub until_ms: Option<u64>,
 }
 
 impl Maintenance {

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use super::changes::{FieldChange, Maintenance, OperatorChanges};
+use super::Maintenance;
+use super::changes::{FieldChange, OperatorChanges};
 use crate::records::shared::{IdSpace, WeightOverride};
 use crate::records::{Instance, InstanceStatus};
 

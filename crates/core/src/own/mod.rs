@@ -6,6 +6,7 @@
 //!
 //! - `instance`: what is stated, set and found of one instance; `changes`: what an operator can ask for
 //! - `published`: the record that follows from that; `budget`: the limit on the size of all
+//! - `machine`: the agents, and their maintenance of this machine
 //! - `publishing`: which records the node gets next; `queue`: their wait for its rate limit
 
 mod budget;
@@ -13,6 +14,7 @@ mod changes;
 mod deadlines;
 mod errors;
 mod instance;
+mod machine;
 mod published;
 mod publishing;
 mod queue;
@@ -23,11 +25,13 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+pub use crate::records::shared::Maintenance;
 pub use budget::OverBudget;
-pub use changes::{FieldChange, InstanceChange, InstanceEdit, Maintenance, OperatorChanges};
+pub use changes::{FieldChange, InstanceChange, InstanceEdit, OperatorChanges};
 pub use deadlines::DeadlineIndex;
 pub use errors::{OwnerRefusalKind, RegisterError, UpdateError};
 pub use instance::{InstanceHealth, LeaseState, OwnInstance, OwnerKind};
+pub use machine::share_machine;
 pub use published::RuntimeProgress;
 pub use publishing::{CHANGES_PER_TURN, QueueMark};
 pub(crate) use queue::PublicationQueue;
@@ -47,6 +51,7 @@ const UNUSED_CHANGES_MAX: usize = 1_024;
 pub struct OwnInstances {
     clock: ClockReading,
     member: MemberCondition,
+    agents: machine::KnownAgents,
     table: BTreeMap<Key, OwnInstance>,
     /// The operator's changes that wait for the next registration of their id.
     unused_changes: BTreeMap<Key, OperatorChanges>,
@@ -62,6 +67,7 @@ impl OwnInstances {
         Self {
             clock: ClockReading::default(),
             member: MemberCondition::new(me, view),
+            agents: machine::KnownAgents::default(),
             table: BTreeMap::new(),
             unused_changes: BTreeMap::new(),
             maintenance_ends: DeadlineIndex::default(),
@@ -188,6 +194,7 @@ impl OwnInstances {
 
     /// Ends each maintenance whose time is over. Returns their ids, with [`Key::MEMBER`] for the member.
     pub fn end_due_maintenance(&mut self) -> Vec<Key> {
+        self.follow_machine_orders();
         let ended: Vec<_> = self.maintenance_ends.due(self.clock.now).take(CHANGES_PER_TURN).cloned().collect();
         for id in &ended {
             self.maintenance_ends.set(id, None);
@@ -205,7 +212,7 @@ impl OwnInstances {
 
     /// When a maintenance ends, or there are inputs to take.
     pub fn next_wake(&self) -> Option<Time> {
-        self.maintenance_ends.next().into_iter().chain(self.publishing.next_wake()).min()
+        [self.maintenance_ends.next(), self.agents.next_end(), self.publishing.next_wake()].into_iter().flatten().min()
     }
 
     /// A maintenance ends by the monotonic clock, so a later jump of the wall clock does not end it.
@@ -226,6 +233,7 @@ impl OwnInstances {
     pub fn set_peer(&mut self, me: &Peer) {
         self.member.id = me.id;
         if std::mem::replace(&mut self.member.address, me.addr.ip()) != me.addr.ip() {
+            self.follow_machine_orders();
             self.touch_all();
         }
     }

@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::changes::{Maintenance, OperatorChanges};
+use super::Maintenance;
+use super::changes::OperatorChanges;
 use super::instance::{InstanceHealth, LeaseState, OwnInstance, OwnerKind};
 use crate::membership::{NodeId, Peer};
 use crate::records::shared::WeightOverride;
@@ -31,6 +32,8 @@ pub(super) struct MemberCondition {
     pub(super) address: IpAddr,
     pub(super) view: ViewReader,
     pub(super) maintenance: Option<Maintenance>,
+    /// The maintenance that the agent of this machine has begun.
+    pub(super) of_machine: Option<Maintenance>,
     pub(super) health: InstanceHealth,
     pub(super) runtime: RuntimeProgress,
 }
@@ -39,7 +42,7 @@ impl MemberCondition {
     pub(super) fn new(me: &Peer, view: ViewReader) -> Self {
         let health = InstanceHealth::default();
         let runtime = RuntimeProgress::Running;
-        Self { id: me.id, address: me.addr.ip(), view, maintenance: None, health, runtime }
+        Self { id: me.id, address: me.addr.ip(), view, maintenance: None, of_machine: None, health, runtime }
     }
 }
 
@@ -59,6 +62,11 @@ pub(super) fn published(own: &OwnInstance, member: &MemberCondition) -> Arc<Inst
     add_marks(&mut record, own, member);
     if !own.health.is_stand_in {
         mark_stall(&mut record, member);
+    }
+    // The agent could not know whether its reason fits into this record.
+    if member.of_machine.as_ref().is_some_and(|one| record.status == one.status()) && encode_instance(&record).is_err()
+    {
+        record.status = InstanceStatus::Maintenance(Arc::default());
     }
     // Usually nothing differs, and the memory is shared.
     if record == *own.stated { Arc::clone(&own.stated) } else { Arc::new(record) }
@@ -90,9 +98,9 @@ fn status(own: &OwnInstance, member: &MemberCondition) -> InstanceStatus {
         return InstanceStatus::Draining;
     }
     let of_member = if own.depends_on_member() { member.maintenance.as_ref() } else { None };
-    if let Some(maintenance) =
-        own.changes.maintenance.as_ref().or(of_member).or(own.health.inherited_maintenance.as_ref())
-    {
+    let of_machine = member.of_machine.as_ref().filter(|_| !own.health.is_stand_in);
+    let inherited = own.health.inherited_maintenance.as_ref();
+    if let Some(maintenance) = own.changes.maintenance.as_ref().or(of_member).or(of_machine).or(inherited) {
         return maintenance.status();
     }
     let is_starting = *stated == InstanceStatus::Starting && !own.has_started(&member.health);
@@ -127,6 +135,7 @@ fn add_marks(record: &mut Instance, own: &OwnInstance, member: &MemberCondition)
     if own.health.checks.is_some() || own.health.lease != LeaseState::None {
         record.meta.remove(Instance::FLAPPING);
         record.meta.remove(Instance::STALLED);
+        record.meta.remove(Instance::DRAINED);
     }
     let of_member = member.health.marks.iter().filter(|_| own.depends_on_member());
     for (key, value) in own.health.marks.iter().chain(of_member) {

@@ -130,6 +130,10 @@ impl Instance {
     #[doc(hidden)]
     pub const FLAPPING: &'static str = "tidings-flapping";
 
+    /// The metadata key of an instance whose drain is over, and that stays listed because its client sends heartbeats.
+    #[doc(hidden)]
+    pub const DRAINED: &'static str = "tidings-drained";
+
     /// Whether this instance can take the calls of another one. No automatic protection keeps calls from an instance
     /// that has no such substitute. A warning is not enough, because some callers ask for passing instances only.
     pub(crate) fn is_substitute(&self) -> bool {

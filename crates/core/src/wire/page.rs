@@ -14,6 +14,7 @@ pub(super) fn encode_page(page: &LedgerPage) -> Result<Bytes, WireError> {
         fields.add(3, statement)?;
     }
     fields.add_if(4, &page.sync)?;
+    fields.add_if(5, &page.notice)?;
     fields.finish()
 }
 
@@ -26,6 +27,7 @@ pub(super) fn decode_page(mut rest: &[u8]) -> Result<LedgerPage, WireError> {
             // A statement of a later version must not hide the others.
             (3, value) => page.statements.extend(take_all::<RankedStatement>(value, "statement")),
             (4, value) => page.sync = Some(take_all(value, "contact of an agent")?),
+            (5, value) => page.notice = Some(take_all(value, "notice of an agent")?),
             _ => {}
         }
     }

@@ -1,5 +1,6 @@
 //! The least duration of a drain. Callers that poll, such as proxies that ask DNS, need it to learn of the drain.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -7,16 +8,27 @@ use tokio::sync::watch;
 use super::MemberClock;
 use tidings_core::time::Time;
 
+/// The delay while the member has instances, and the cluster has an agent. Only the clients of an agent poll.
+const DRAIN_DELAY_DEFAULT: Duration = Duration::from_secs(3);
+
 /// The delay of a member. A change also applies to the drains that are waiting.
 #[derive(Debug)]
 pub(crate) struct DrainDelay {
     span: watch::Sender<Duration>,
+    is_default: AtomicBool,
     clock: MemberClock,
 }
 
 impl DrainDelay {
-    pub(super) fn new(span: Duration, clock: MemberClock) -> Self {
-        Self { span: watch::Sender::new(span), clock }
+    pub(super) fn new(stated: Option<Duration>, clock: MemberClock) -> Self {
+        Self { span: watch::Sender::new(stated.unwrap_or_default()), is_default: stated.is_none().into(), clock }
+    }
+
+    /// Call this when a drain begins.
+    pub(super) fn choose_default(&self, may_be_polled: bool) {
+        if self.is_default.load(Ordering::Relaxed) {
+            self.span.send_replace(if may_be_polled { DRAIN_DELAY_DEFAULT } else { Duration::ZERO });
+        }
     }
 
     pub(crate) fn span(&self) -> Duration {
@@ -24,6 +36,7 @@ impl DrainDelay {
     }
 
     pub(crate) fn set(&self, span: Duration) {
+        self.is_default.store(false, Ordering::Relaxed);
         self.span.send_replace(span);
     }
 

@@ -41,6 +41,7 @@ pub(super) struct LastRequests {
 
 impl LastRequests {
     pub(super) fn new(shared: &Arc<SharedDriverState>, instances: &[Arc<Instance>], timeout: Duration) -> Self {
+        shared.drain_delay.choose_default(!instances.is_empty() && shared.writes.lock().writes.own().has_agent());
         let ports = instances.iter().flat_map(|one| one.ports.values().chain([&one.address.port]));
         Self {
             shared: Arc::clone(shared),

@@ -159,7 +159,7 @@ pub(crate) struct DriverConfig {
     pub(crate) neighbour_connections: bool,
     /// Whether other members may ask for changes of this member's instances.
     pub(crate) remote_changes: bool,
-    pub(crate) drain_delay: Duration,
+    pub(crate) drain_delay: Option<Duration>,
     /// The most bytes in the instances of this member.
     pub(crate) instance_budget: Option<u64>,
     /// Whether the program is an agent, which registers its saved instances after the start.
@@ -357,6 +357,9 @@ impl Driver {
         let rotation = Rotation::new(trust.clone(), tag, now);
         let mut writes = ProgramWrites::new(&node.peer(), view.reader());
         plan.instance_budget.into_iter().for_each(|bytes| writes.own.set_budget(bytes));
+        if !plan.remote_changes {
+            writes.own.ignore_machine_maintenance();
+        }
         let shared = Arc::new(SharedDriverState {
             saved: saved.flatten(),
             had_members: !config.remembered.is_empty(),

@@ -66,7 +66,7 @@ pub(crate) fn addresses() -> io::Result<Vec<LocalAddress>> {
 }
 
 /// The IP addresses of this machine; none if they cannot be listed.
-pub(crate) fn ips() -> Vec<IpAddr> {
+pub fn ips() -> Vec<IpAddr> {
     addresses().into_iter().flatten().map(|one| one.ip).collect()
 }
 

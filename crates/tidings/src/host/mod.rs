@@ -4,7 +4,7 @@
 pub(crate) mod clock;
 pub mod command;
 pub(crate) mod descriptors;
-pub(crate) mod interfaces;
+pub mod interfaces;
 pub mod machine;
 mod netlink;
 pub mod panics;

@@ -100,7 +100,7 @@ impl Builder {
             canary_every: CANARY_EVERY,
             neighbour_connections: true,
             remote_changes: true,
-            drain_delay: Duration::ZERO,
+            drain_delay: None,
             instance_budget: None,
             is_agent: false,
             watched: None,
@@ -208,11 +208,12 @@ impl Builder {
     }
 
     /// The least duration of a drain, for callers that poll, such as a proxy that asks DNS once a second. The member
-    /// accepts calls meanwhile, and the timeout of the drain counts from the end of this delay. The default is zero.
+    /// accepts calls meanwhile, and the timeout of the drain counts from the end of this delay.
     ///
-    /// A drain with a timeout of zero has no delay.
+    /// The default is 3 s, unless the member has no instance or the cluster has no agent. A drain with a timeout of
+    /// zero has no delay.
     pub fn drain_delay(mut self, delay: Duration) -> Self {
-        self.plan.drain_delay = delay;
+        self.plan.drain_delay = Some(delay);
         self
     }
 

@@ -149,7 +149,7 @@ impl Variables<'_> {
             false => builder.join_policy(JoinPolicy::default()),
         };
         builder = options.apply(builder).insecure(self.switch("TIDINGS_INSECURE")?);
-        builder = builder.drain_delay(self.read("TIDINGS_DRAIN_DELAY", parse_span)?.unwrap_or_default());
+        builder = self.read("TIDINGS_DRAIN_DELAY", parse_span)?.into_iter().fold(builder, Builder::drain_delay);
         builder.plan.instance_budget = self.read("TIDINGS_INSTANCE_BUDGET", parse_size)?;
         self.with_security(builder, self.keys()?)
     }

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use tokio::runtime::Handle;
 
-use super::{Builder, Registration};
+use super::{Builder, RegisterError, Registration, Registry};
 use crate::driver::{CheckFn, CheckRunner, DriverCommand, LoopProbe, WatchedLoop};
+use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::view::StopReason;
 
 /// An async function that says whether an instance can serve; see [`Registration::set_check`].
@@ -120,6 +121,39 @@ impl Registration {
         driver.send(DriverCommand::SetCheck { serial: self.serial, runner }).map_err(HealthCheckError::Stopped)
     }
 }
+
+impl Registry {
+    /// Registers an instance together with its check. It is `starting`, and gets no call, until the check has passed.
+    ///
+    /// # Errors
+    /// See [`RegisterWithCheckError`]; nothing is registered.
+    pub async fn register_with_check(
+        &self,
+        mut instance: Instance,
+        check: HealthCheck,
+    ) -> Result<Registration, RegisterWithCheckError> {
+        if instance.status.is_serving() {
+            instance.status = InstanceStatus::Starting;
+        }
+        let registration = self.register(instance).await?;
+        registration.set_check(check)?;
+        Ok(registration)
+    }
+}
+
+/// Why [`Registry::register_with_check`] has failed.
+#[derive(thiserror::Error)]
+#[non_exhaustive]
+pub enum RegisterWithCheckError {
+    /// The instance was refused.
+    #[error(transparent)]
+    Register(#[from] RegisterError),
+    /// The check was refused.
+    #[error(transparent)]
+    Check(#[from] HealthCheckError),
+}
+
+tidings_core::debug_as_message!(RegisterWithCheckError);
 
 impl Builder {
     /// Whether a watchdog marks this member's instances as critical while the program's tokio runtime stands still;

@@ -42,7 +42,7 @@ pub use self::discover::MissingServices;
 pub use self::drain::{CONFIRM_WAIT_MAX, DRAIN_TIMED_OUT_TAG, Drained, DrainedInstance, LeaveError, PROGRAM_ENDED_TAG};
 pub use self::environment::EnvError;
 pub use self::handle::{ForgetError, Registry, WeakRegistry};
-pub use self::health::{HealthCheck, HealthCheckError};
+pub use self::health::{HealthCheck, HealthCheckError, RegisterWithCheckError};
 pub use self::key_confirmation::KeyConfirmationError;
 #[doc(hidden)]
 pub use self::options::{JoinPolicyKind, MemberOptions};

@@ -218,7 +218,8 @@ pub(super) fn last_address(dir: &Path) -> Option<std::net::IpAddr> {
 }
 
 /// Creates the directory and its missing parents. Only the owner can use them.
-fn make_private(path: &Path) -> io::Result<()> {
+#[doc(hidden)]
+pub fn make_private(path: &Path) -> io::Result<()> {
     let mut builder = fs::DirBuilder::new();
     #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);

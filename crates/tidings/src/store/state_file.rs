@@ -89,11 +89,25 @@ impl StateFile {
 
     /// Like [`write`](Self::write), for entries that are JSON already.
     pub(crate) fn write_texts(self, dir: &Path, entries: &[EntryText]) -> Result<(), DataDirError> {
+        self.write_bytes(dir, Self::whole_text(entries).as_bytes())
+    }
+
+    /// Writes one entry over an existing file, which needs no free space. A crash can leave the file damaged.
+    #[doc(hidden)]
+    pub fn overwrite<T: Serialize>(self, dir: &Path, entry: &T) -> io::Result<()> {
+        let text = Self::whole_text(&[text_of(entry)]);
+        let mut file = File::options().write(true).open(dir.join(self.name))?;
+        file.write_all(text.as_bytes())?;
+        file.set_len(text.len() as u64)?;
+        file.sync_data()
+    }
+
+    fn whole_text(entries: &[EntryText]) -> Zeroizing<String> {
         let header = text_of(&StateFileHeader { format: FORMAT, entries: entries.len() as u64 });
         let lines: Vec<_> = std::iter::once(&header).chain(entries).map(|entry| line(entry)).collect();
         let mut text = Zeroizing::new(String::with_capacity(lines.iter().map(|line| line.len()).sum()));
         lines.iter().for_each(|line| text.push_str(line));
-        self.write_bytes(dir, text.as_bytes())
+        text
     }
 
     /// Replaces the file, unless the bytes exceed its size limit.

@@ -24,6 +24,18 @@ const HOLDER_WAIT_MAX: Duration = Duration::from_secs(1);
 #[must_use = "the write is not done until its answer"]
 pub struct WriteTicket(u64);
 
+/// What becomes of a write whose save has failed.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(super) enum FailedSave {
+    /// It holds, and its answer says that it is not saved.
+    #[default]
+    Reported,
+    /// It holds, and its client repeats it after a restart.
+    Ignored,
+    /// It is taken back.
+    Undone,
+}
+
 /// What the answer to a write promises.
 #[derive(Default, Debug)]
 pub(super) struct Promise {
@@ -35,6 +47,7 @@ pub(super) struct Promise {
     pub(super) starts_leases: bool,
     /// The id whose holder should have applied the write.
     pub(super) applied_to: Option<SharedId>,
+    pub(super) failed_save: FailedSave,
     /// Set once a step has failed. The other steps are still taken, because the write is made.
     pub(super) failure: Option<LocalServiceError>,
 }
@@ -159,7 +172,14 @@ impl AgentWrites {
     /// Fails all writes that wait for a save.
     pub(super) fn end_wait_for_save(&mut self, failure: &dyn Fn() -> LocalServiceError) {
         while let Some((_, mut write)) = self.answers.save.pop_front() {
-            write.promise.failure.get_or_insert_with(failure);
+            let failure = match (write.promise.failed_save, failure()) {
+                (FailedSave::Ignored, LocalServiceError::NotSaved(_)) => None,
+                (FailedSave::Undone, LocalServiceError::NotSaved(error)) => {
+                    Some(LocalServiceError::RegistrationNotSaved(error))
+                }
+                (_, failure) => Some(failure),
+            };
+            write.promise.failure = write.promise.failure.or(failure);
             self.wait_for_publication(write);
         }
     }

@@ -13,17 +13,17 @@ use crate::lease::check_room;
 use crate::ledger::with_override;
 use crate::rights::WriteRights;
 use crate::rule_keys::keep_rule_keys;
-use tidings_core::ledger::{Rank, SharedId};
+use tidings_core::ledger::{AgentNotice, SharedId};
 use tidings_core::own::{FieldChange, InstanceEdit, LeaseState, Maintenance, OperatorChanges, OwnInstance};
 use tidings_core::records::{Instance, InstanceError, Key};
 
-/// A drain that has begun.
-#[derive(Debug)]
-pub struct InstanceDrain {
-    id: Key,
-    serial: u64,
-    /// The removal of a shared instance ranks before all that is registered during the drain.
-    removal: Option<(Arc<Instance>, Rank)>,
+/// Which instances the maintenance of an agent takes out.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum MaintenanceReach {
+    /// Its own.
+    Agent,
+    /// Also those of the programs on its machine.
+    Machine,
 }
 
 /// # Changes
@@ -85,13 +85,14 @@ impl AgentWrites {
         check_field(&change)?;
         // The maintenance of a draining agent must still be saved for its next start.
         let needs_node = !matches!(change, FieldChange::Maintenance(_));
-        next.set(change);
+        next.set(change.clone());
         if needs_node {
             rights.check_policy(next.stated())?;
             self.check_publishable(&next)?;
         } else {
             check_size(&self.own.record_of(&next))?;
         }
+        self.undoing.note_change(id, &change);
         self.put(next);
         Ok(self.answer_after_save(Promise::of_records(needs_node.then(|| id.clone()).into_iter().collect())))
     }
@@ -100,6 +101,7 @@ impl AgentWrites {
     pub fn set_member_maintenance(
         &mut self,
         maintenance: Option<Maintenance>,
+        reach: MaintenanceReach,
         rights: &WriteRights,
     ) -> Result<WriteTicket, LocalServiceError> {
         self.check_access(None, rights)?;
@@ -108,9 +110,34 @@ impl AgentWrites {
             self.own.records_in_maintenance(maintenance.clone()).try_for_each(|record| check_size(&record))?;
         }
         self.own.set_member_maintenance(maintenance);
+        self.maintains_machine = reach == MaintenanceReach::Machine;
+        self.update_notice();
         self.update_entry_definitions();
         self.note_changed(None);
         Ok(self.answer_after_save(Promise::default()))
+    }
+
+    /// Tells the cluster that this member is an agent, whose clients may poll. Without this it counts as a program,
+    /// and its maintenance reaches no other.
+    pub fn announce_agent(&mut self) {
+        self.own.become_agent();
+        self.set_notice();
+    }
+
+    /// The maintenance of the whole machine that this agent has begun.
+    pub fn machine_maintenance(&self) -> Option<&Maintenance> {
+        self.own.member_maintenance().filter(|_| self.maintains_machine)
+    }
+
+    pub(super) fn update_notice(&mut self) {
+        if self.ledger.notice().is_some() {
+            self.set_notice();
+        }
+    }
+
+    fn set_notice(&mut self) {
+        let (name, maintenance) = (Arc::clone(&self.setup.name), self.machine_maintenance().cloned());
+        self.ledger.set_notice(AgentNotice { name, machine: self.own.address(), maintenance });
     }
 
     /// Withdraws an instance. The id of a shared one is removed at all agents.
@@ -124,39 +151,7 @@ impl AgentWrites {
         Ok(self.answer_after_save(Promise::default()))
     }
 
-    /// Publishes that an instance drains. When all members know that, call [`end_drain`](Self::end_drain).
-    pub fn begin_drain(
-        &mut self,
-        id: &Key,
-        reach: RemovalReach,
-        rights: &WriteRights,
-    ) -> Result<(WriteTicket, InstanceDrain), LocalServiceError> {
-        let mut next = self.draft_for(id, rights)?;
-        let removal =
-            self.shared_replica(id).map(|replica| self.removal_rank(&replica, reach).map(|rank| (replica, rank)));
-        let drain = InstanceDrain { id: id.clone(), serial: next.serial, removal: removal.transpose()? };
-        next.changes.is_draining = true;
-        rights.check_policy(next.stated())?;
-        self.check_publishable(&next)?;
-        self.put(next);
-        let promise = Promise::of_records(vec![id.clone()]);
-        // A drain is not saved, but the record of a replica may be waiting for the save of an earlier write.
-        let is_held = self.saving.defers_replica(id);
-        Ok((if is_held { self.answer_after_save(promise) } else { self.answer_after_publication(promise) }, drain))
-    }
-
-    /// Withdraws the instance that has drained. If its id was registered again meanwhile, the new instance stays.
-    pub fn end_drain(&mut self, drain: InstanceDrain, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
-        match drain.removal {
-            Some((replica, rank)) => self.remove(&removal_of(&replica), rank, rights),
-            None if self.registered(&drain.id).is_some_and(|(own, _)| own.serial == drain.serial) => {
-                self.deregister(&drain.id, rights)
-            }
-            None => Ok(self.answer_now(Promise::default())),
-        }
-    }
-
-    fn draft_for(&self, id: &Key, rights: &WriteRights) -> Result<OwnInstance, LocalServiceError> {
+    pub(super) fn draft_for(&self, id: &Key, rights: &WriteRights) -> Result<OwnInstance, LocalServiceError> {
         self.check_access(Some(id), rights)?;
         self.draft(id)
     }
@@ -186,6 +181,9 @@ impl AgentWrites {
             self.defer_until_saved(&before.id);
         } else {
             self.check_publishable(&next)?;
+        }
+        if next.stated().address != before.address {
+            self.remove_default_check(&before);
         }
         self.put(next);
         Ok(self.answer_after_save(promise))

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::answers::Promise;
+use super::answers::{FailedSave, Promise};
 use super::standing_in::is_entry;
 use super::{AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, WriteTicket};
 use crate::SERVICES_LOG;
@@ -131,16 +131,23 @@ impl AgentWrites {
                 self.check_limit("checks", self.table.owners().len() + 1, LOCAL_CHECKS_MAX)?;
             }
         }
+        let failed_save = if origin == Origin::Client { FailedSave::Undone } else { FailedSave::Ignored };
+        if failed_save == FailedSave::Undone {
+            self.check_can_save()?;
+            self.prepare_undo(of.unwrap_or(&Key::member()));
+            of.into_iter().for_each(|of| self.hold_until_saved(of));
+        }
         let state = self.defined_check(check, origin, self.table.check(&id).cloned());
         self.restoring.levels.remove(&id);
         self.table.insert_check(of, state);
-        Ok((self.answer_after_redefinition(&id, of), id))
+        Ok((self.answer_after_redefinition(&id, of, failed_save), id))
     }
 
     /// Removes a check.
     pub fn remove_check(&mut self, id: &str) -> Result<WriteTicket, LocalServiceError> {
         let owner = self.table.remove_check(id).ok_or_else(|| LocalServiceError::unknown_check(id))?;
-        Ok(self.answer_after_redefinition(&Arc::from(id), owner.as_ref()))
+        self.undoing.note_check_removal(owner.as_ref().unwrap_or(&Key::member()), id);
+        Ok(self.answer_after_redefinition(&Arc::from(id), owner.as_ref(), FailedSave::Reported))
     }
 
     /// Takes a client's result for a check that the agent does not run itself.
@@ -189,6 +196,16 @@ impl AgentWrites {
         }
     }
 
+    /// Whether a check keeps its instance out only because the agent has not run it yet.
+    pub fn awaits_first_results(&self) -> bool {
+        self.table.checks().any(CheckState::awaits_first_run)
+    }
+
+    /// Whether no check fails or warns.
+    pub fn do_all_checks_pass(&self) -> bool {
+        self.table.checks().all(|check| check.level() == Level::Passing)
+    }
+
     /// The time by which checks run. It stands still while the process does.
     pub(super) fn check_time(&self) -> Time {
         self.now().since(Time::ZERO + self.checking.stalled_for).into()
@@ -231,6 +248,7 @@ impl AgentWrites {
                         self.note_new_level(&id);
                     }
                     self.watch_substitute(&id);
+                    self.withdraw_if_drained(&id);
                 }
                 Some(None) => self.withdraw_overdue(&id),
                 // Another check has withdrawn its instance just now.
@@ -273,12 +291,12 @@ impl AgentWrites {
         if self.revision == revision { self.answer_now(promise) } else { self.answer_after_publication(promise) }
     }
 
-    fn answer_after_redefinition(&mut self, id: &Arc<str>, of: Option<&Key>) -> WriteTicket {
+    fn answer_after_redefinition(&mut self, id: &Arc<str>, of: Option<&Key>, failed_save: FailedSave) -> WriteTicket {
         self.checking.note_redefined(id);
         self.saving.note_level(id, self.now());
         self.note_changed(of);
         self.update_health(of);
-        self.answer_after_save(Promise::default())
+        self.answer_after_save(Promise { failed_save, ..Promise::default() })
     }
 
     fn is_lease(&self, id: &str) -> bool {

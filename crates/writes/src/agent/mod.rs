@@ -2,7 +2,8 @@
 //!
 //! Each write is checked, then made, and then gets a [`WriteTicket`]. A write that is refused has changed nothing.
 //!
-//! - the writes: `registering`, `changing`, `checking`, `sharing` (statements and reconciliation) and `sessions`
+//! - the writes: `registering`, `changing`, `draining`, `checking`, `sharing` (statements) and `sessions`
+//! - `undoing`: registrations that could not be saved; `default_check`: the check of an instance without any
 //! - `access`: the rights that they need
 //! - `saving`: what goes to the data directory, and what must wait for it; `restoring`: what comes back from there
 //! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
@@ -16,6 +17,8 @@ mod answers;
 mod changing;
 mod checking;
 mod counts;
+mod default_check;
+mod draining;
 mod entry_health;
 mod loopback;
 mod registering;
@@ -27,6 +30,7 @@ mod standing_in;
 mod substitutes;
 #[cfg(test)]
 mod tests;
+mod undoing;
 mod withholding;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,9 +39,11 @@ use std::sync::Arc;
 
 pub use access::MAPPING_GROUP;
 pub use answers::WriteTicket;
-pub use changing::InstanceDrain;
+pub use changing::MaintenanceReach;
 pub use checking::NumberedCheck;
 pub use counts::WriteCounts;
+pub use default_check::{DEFAULT_CHECK_EVERY, PortState, WatchedPort};
+pub use draining::InstanceDrain;
 pub use registering::check_definitions;
 pub use restoring::SavedFiles;
 pub use saving::SaveBatch;
@@ -101,11 +107,14 @@ pub struct AgentWrites {
     substitutes: substitutes::SubstituteWatch,
     restoring: restoring::Restoring,
     saving: saving::Saving,
+    undoing: undoing::Undoing,
     answers: answers::Answers,
     standing_in: standing_in::StandingIn,
     withholding: withholding::Withholding,
     /// The stated addresses that refuse connections, each with the reason.
     refusing: BTreeMap<Endpoint, Arc<str>>,
+    /// Whether the maintenance of the member is that of its whole machine.
+    maintains_machine: bool,
     /// Whether the ledger has read the headers of other agents as that of an agent.
     has_read_headers: bool,
     /// The numbers of the pages that the node is being given.
@@ -136,7 +145,9 @@ impl AgentWrites {
             substitutes: substitutes::SubstituteWatch::default(),
             restoring: restoring::Restoring::default(),
             saving: saving::Saving::new(saved.is_some()),
+            undoing: undoing::Undoing::default(),
             answers: answers::Answers::default(),
+            maintains_machine: false,
             standing_in: standing_in::StandingIn::default(),
             withholding: withholding::Withholding::default(),
             has_read_headers: false,
@@ -252,6 +263,7 @@ impl AgentWrites {
         if self.refusing.contains_key(&own.stated().address) {
             health.checks = Some(InstanceStatus::Critical);
         }
+        health.marks.extend(registration.is_drained.then(|| (Instance::DRAINED, "true".into())));
         let describe = |warning| (self.setup.describe_weights)(own.stated(), own.weight(), warning);
         health.marks.extend(registration.warning_weight.and_then(describe));
         if standing_in::is_entry(own) { self.entry_health(own, registration, health) } else { health }
@@ -311,6 +323,7 @@ impl AgentWrites {
         self.replace_registration(id, None);
         self.own.remove(id);
         self.saving.cancel_deferral(id);
+        self.undoing.note_removal(id);
         self.saving.note_row(Some(id));
     }
 
@@ -347,6 +360,7 @@ impl AgentWrites {
     fn end_due_maintenance(&mut self) {
         for id in self.own.end_due_maintenance() {
             if id.is_member() {
+                self.update_notice();
                 self.update_entry_definitions();
             }
             self.note_changed(Some(&id).filter(|id| !id.is_member()));
@@ -374,6 +388,9 @@ impl MemberWrites for AgentWrites {
         }
         self.withhold_entries_of_revoked(node, reports);
         follow_node(node, reports, &mut self.own, &mut self.ledger);
+        if self.ledger.notice().is_some_and(|notice| notice.machine != self.own.address()) {
+            self.update_notice();
+        }
         self.free_records = node.free_records();
         self.stand_in_for_orphans(node);
         self.follow_withheld();

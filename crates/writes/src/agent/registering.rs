@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::answers::Promise;
+use super::answers::{FailedSave, Promise};
 use super::entry_health::ReplacedEntry;
+use super::undoing::needs_save;
 use super::{AgentSetup, AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX, WriteTicket};
 use crate::checks::{Check, CheckOutcome, Level};
 use crate::completion::{check_size, complete, complete_with_private_keys};
@@ -43,6 +44,8 @@ struct PlannedRegistration {
     own: OwnInstance,
     registration: RegisteredInstance,
     reports: Vec<(Arc<str>, Level)>,
+    /// Whether it is taken back if it cannot be saved.
+    needs_save: bool,
 }
 
 /// What the earlier registrations of one request will change.
@@ -202,7 +205,8 @@ impl AgentWrites {
             };
             planned.push(plan().map_err(|error| BatchError::at(index, error))?);
         }
-        Ok(Promise::of_records(planned.into_iter().map(|one| self.make(one)).collect()))
+        let failed_save = failed_save_of(&planned);
+        Ok(Promise { failed_save, ..Promise::of_records(planned.into_iter().map(|one| self.make(one)).collect()) })
     }
 
     fn add_replica(
@@ -226,15 +230,18 @@ impl AgentWrites {
             request.replaced = self.replaced_entry(&definition.instance).unwrap_or_default();
         }
         let mut planned = self.plan(definition, existing, &mut request)?;
+        let continues_drain = self.continues_drain(&replica, cause);
         // This is the last check, because the ledger may state something once the replica has passed it.
         self.rank(&mut replica, cause)?;
         let changes = self.ledger.changes_for(&replica);
         planned.own.restate(Arc::new(with_override(&replica, &changes).unwrap_or(replica)));
-        planned.own.changes = OperatorChanges { status: None, ..changes };
+        planned.own.changes = OperatorChanges { status: None, is_draining: continues_drain, ..changes };
+        planned.registration.is_drained = continues_drain;
+        let failed_save = failed_save_of(std::slice::from_ref(&planned));
         let id = self.make(planned);
         self.reconcile_entry_health(&id);
         self.defer_until_saved(&id);
-        Ok(Promise { records: vec![id], ..Promise::shared() })
+        Ok(Promise { records: vec![id], failed_save, ..Promise::shared() })
     }
 
     fn rank(&mut self, replica: &mut Instance, cause: ReplicaCause) -> Result<(), LocalServiceError> {
@@ -256,19 +263,32 @@ impl AgentWrites {
         existing: ExistingInstance,
         request: &mut RequestPlan,
     ) -> Result<PlannedRegistration, LocalServiceError> {
+        let needs_save = !request.is_move && needs_save(&definition);
+        if needs_save {
+            self.check_can_save()?;
+        }
         self.plan_id(&definition.instance.id, existing, request)?;
         if !request.is_move {
             let growth = self.check_budget(&definition.instance, request.added_bytes);
             request.added_bytes += growth.inspect_err(|_| self.counts.limited += 1)?;
         }
         let checks = self.plan_checks(&definition, existing, request)?;
+        let has_default_check = definition.wants_default_check();
         let ServiceDefinition { instance, origin, external, warning_weight, reports, .. } = definition;
         let inherited_maintenance = request.replaced.inherited_maintenance.take();
-        let registration = RegisteredInstance { origin, external, warning_weight, checks, inherited_maintenance };
+        let registration = RegisteredInstance {
+            origin,
+            external,
+            warning_weight,
+            checks,
+            has_default_check,
+            is_drained: false,
+            inherited_maintenance,
+        };
         let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(instance), OwnerKind::Agent, serial);
         own.health = self.health(&own, &registration);
-        Ok(PlannedRegistration { own, registration, reports })
+        Ok(PlannedRegistration { own, registration, reports, needs_save })
     }
 
     fn plan_id(
@@ -315,8 +335,9 @@ impl AgentWrites {
         let mut checks = earlier.clone();
         checks.retain(|_, state| {
             // The last registration of a shared instance says whether it has a lease.
-            existing.keeps_check_of(state.origin) && !(is_shared && state.check.is_lease)
+            existing.keeps_check_of(state.origin) && !(is_shared && state.check.is_lease) && !state.check.is_default
         });
+        checks.extend(self.lasting_default_check(definition, &earlier).map(|one| (Arc::clone(&one.check.id), one)));
         if let Some(taken) = checks.keys().find(|check| self.is_check_id_taken(check, id, request)) {
             return Err(LocalServiceError::CheckIdInUse { id: taken.chars().take(64).collect() });
         }
@@ -378,14 +399,22 @@ impl AgentWrites {
         request.check_ids.get(check).copied().unwrap_or_else(is_anothers)
     }
 
-    fn make(&mut self, PlannedRegistration { own, registration, reports }: PlannedRegistration) -> Key {
+    fn make(&mut self, PlannedRegistration { own, registration, reports, needs_save }: PlannedRegistration) -> Key {
         let id = own.stated().id.clone();
+        if needs_save {
+            self.prepare_undo(&id);
+        } else {
+            self.cancel_undo(&id);
+        }
         self.restoring.checks.remove(&id);
         for check in registration.checks.keys() {
             self.restoring.levels.remove(check);
         }
         self.replace_registration(&id, Some(registration));
         self.put(own);
+        if needs_save {
+            self.hold_until_saved(&id);
+        }
         for (check, level) in reports {
             self.apply_result(&check, None, CheckOutcome::new(level, ""));
         }
@@ -393,9 +422,13 @@ impl AgentWrites {
     }
 }
 
+fn failed_save_of(planned: &[PlannedRegistration]) -> FailedSave {
+    if planned.iter().any(|one| one.needs_save) { FailedSave::Undone } else { FailedSave::Ignored }
+}
+
 /// Replaces the metadata that another holder has added by that of this agent.
 fn mark_as_own(replica: &mut Instance, rights: &WriteRights) {
-    for key in [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, GUARDED, HOLDER_ONLY, HOLDER_ZONE] {
+    for key in [Instance::LEASE_EXPIRED, Instance::DRAINED, OPERATOR_CHANGES, GUARDED, HOLDER_ONLY, HOLDER_ZONE] {
         replica.meta.remove(key);
     }
     let marks = [rights.has_token.then_some(GUARDED), rights.is_holder_only.then_some(HOLDER_ONLY)];

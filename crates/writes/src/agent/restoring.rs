@@ -102,6 +102,7 @@ impl AgentWrites {
                 self.table.insert_check(None, check);
             }
             self.own.set_member_maintenance(saved.maintenance);
+            self.maintains_machine = saved.is_of_machine;
             self.update_health(None);
         }
     }
@@ -132,6 +133,7 @@ impl AgentWrites {
         let SavedInstance { id, instance, wildcards, external, warning_weight, checks, has_statements, .. } = saved;
         let mut changes =
             OperatorChanges { weight: saved.set_weight, maintenance: saved.maintenance, ..OperatorChanges::default() };
+        changes.is_draining = saved.is_drained;
         let checks: Vec<_> = checks.into_iter().map(|saved| self.check_from_disk(&id, saved)).collect();
         let Some(instance) = instance else {
             self.own.restore_changes(&id, changes);
@@ -161,6 +163,8 @@ impl AgentWrites {
             origin: Origin::Client,
             external,
             warning_weight,
+            has_default_check: saved.has_default_check,
+            is_drained: saved.is_drained,
             inherited_maintenance: saved.inherited_maintenance,
         };
         let serial = self.next_serial();

@@ -1,8 +1,8 @@
 //! What goes to the data directory, and what must wait for it.
 //!
 //! Other members act on a replica or a statement at once: they drop what it replaces. No crash could take that back, so
-//! the agent publishes either only after its save. All other writes are published and saved side by side, and so is
-//! what a statement does to the agent's own replica.
+//! the agent publishes either only after its save. So it does with a registration that a failed save would undo. All
+//! other writes are published and saved side by side, and so is what a statement does to the agent's own replica.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -55,8 +55,8 @@ pub(super) struct Saving {
     due_at: Option<Time>,
     /// Whether the disk may have a level that the start has rejected, and no save of it has begun.
     has_outdated_levels: bool,
-    /// The replicas whose publication waits for the next save.
-    deferred_replicas: BTreeSet<Key>,
+    /// The instances whose publication waits for the next save.
+    deferred_records: BTreeSet<Key>,
     /// Whether all pages wait for the next save, because a client may have added a statement to them.
     defers_pages: bool,
     running: Option<RunningSave>,
@@ -67,7 +67,7 @@ pub(super) struct Saving {
 #[derive(Default, Debug)]
 struct RunningSave {
     revision: u64,
-    replicas: BTreeMap<Key, Arc<Instance>>,
+    records: BTreeMap<Key, Arc<Instance>>,
     pages: Option<Vec<LedgerPage>>,
     replaces_outdated_levels: bool,
 }
@@ -121,15 +121,15 @@ impl Saving {
         self.revision += u64::from(self.has_disk);
     }
 
-    pub(super) fn defers_replica(&self, id: &Key) -> bool {
-        self.deferred_replicas.contains(id)
-            || self.running.as_ref().is_some_and(|running| running.replicas.contains_key(id))
+    pub(super) fn defers_record(&self, id: &Key) -> bool {
+        self.deferred_records.contains(id)
+            || self.running.as_ref().is_some_and(|running| running.records.contains_key(id))
     }
 
     pub(super) fn cancel_deferral(&mut self, id: &Key) {
-        self.deferred_replicas.remove(id);
+        self.deferred_records.remove(id);
         if let Some(running) = &mut self.running {
-            running.replicas.remove(id);
+            running.records.remove(id);
         }
     }
 
@@ -179,22 +179,29 @@ impl AgentWrites {
     /// Returns what to write. Then call [`end_save`](Self::end_save) or [`fail_save`](Self::fail_save). The journals
     /// must keep rows that they could not write, because no later batch has them again.
     pub fn begin_save(&mut self) -> SaveBatch {
-        let replicas = std::mem::take(&mut self.saving.deferred_replicas).into_iter();
+        let records = std::mem::take(&mut self.saving.deferred_records).into_iter();
         let now = self.now();
         let has_levels = self.saving.due_at.take_if(|at| *at <= now).is_some();
         self.saving.running = Some(RunningSave {
             revision: self.saving.revision,
-            replicas: replicas.filter_map(|id| self.published(&id).map(|record| (id, record))).collect(),
+            records: records.filter_map(|id| self.published(&id).map(|record| (id, record))).collect(),
             pages: std::mem::take(&mut self.saving.defers_pages).then(|| self.ledger.take_due_pages()),
             replaces_outdated_levels: has_levels && std::mem::take(&mut self.saving.has_outdated_levels),
         });
-        let ids = std::mem::take(&mut self.saving.instances);
+        self.undoing.begin_save();
         SaveBatch {
             withheld: self.withholding.take_unsaved(),
             statements: self.ledger.take_unsaved(),
-            instances: ids.into_iter().map(|id| (id.clone(), self.saved_row(&id))).collect(),
+            instances: self.take_outdated_rows(),
             levels: has_levels.then(|| self.take_levels()),
         }
+    }
+
+    /// The rows of the instances that have changed since they were last taken. The end of a run must write them: the
+    /// journal may still hold a registration that was taken back.
+    pub fn take_outdated_rows(&mut self) -> Vec<(Key, Option<SavedInstance>)> {
+        let ids = std::mem::take(&mut self.saving.instances);
+        ids.into_iter().map(|id| (id.clone(), self.saved_row(&id))).collect()
     }
 
     /// Notes that the last batch is durable, with all before it.
@@ -202,18 +209,23 @@ impl AgentWrites {
         if let Some(running) = &self.saving.running {
             self.saving.durable_revision = running.revision;
         }
+        self.undoing.end_save();
         self.counts.saves += 1;
         self.counts.unsaved = 0;
         self.publish_deferred();
         self.advance();
     }
 
-    /// Notes that the disk has failed, whether a save had begun or not. Each write that waits for it gets `failure` as
-    /// its answer, and is published nevertheless: a full disk must not stop a deployment.
+    /// Notes that the disk has failed, whether a save had begun or not. The registrations that a restart would lose
+    /// are taken back. All other writes hold, and get `failure` as their answer if a client must know.
     pub fn fail_save(&mut self, failure: &dyn Fn() -> LocalServiceError) {
         self.retry_save_later();
+        if self.undo_unsaved() {
+            // A write that has only timed out may yet reach the disk.
+            self.saving.save_soon(self.now());
+        }
         self.saving.defers_pages = false;
-        for id in &std::mem::take(&mut self.saving.deferred_replicas) {
+        for id in &std::mem::take(&mut self.saving.deferred_records) {
             self.own.release(id, None);
         }
         self.publish_deferred();
@@ -232,9 +244,13 @@ impl AgentWrites {
     /// Keeps a replica, and the statements that came with it, from being published before they are saved.
     pub(super) fn defer_until_saved(&mut self, id: &Key) {
         self.saving.note_statement();
+        self.hold_until_saved(id);
+    }
+
+    pub(super) fn hold_until_saved(&mut self, id: &Key) {
         if self.saving.has_disk {
             self.own.hold(id);
-            self.saving.deferred_replicas.insert(id.clone());
+            self.saving.deferred_records.insert(id.clone());
         }
     }
 
@@ -264,6 +280,7 @@ impl AgentWrites {
         let is_of_program = self.own.get(id).is_some_and(|own| own.owner == OwnerKind::Program);
         if id.is_member() {
             saved.maintenance = self.own.member_maintenance().cloned();
+            saved.is_of_machine = self.machine_maintenance().is_some();
         } else if let Some(changes) = self.own.changes_of(id).filter(|_| !is_of_program) {
             saved.maintenance = changes.maintenance.clone();
             saved.set_weight = changes.weight;
@@ -277,15 +294,17 @@ impl AgentWrites {
             saved.external = registration.external.clone();
             saved.warning_weight = registration.warning_weight;
             saved.inherited_maintenance.clone_from(&registration.inherited_maintenance);
+            saved.is_drained = registration.is_drained;
+            saved.has_default_check = registration.has_default_check;
             saved.has_statements = own.is_shared();
         }
         (!saved.is_empty()).then_some(saved)
     }
 
     fn publish_deferred(&mut self) {
-        let RunningSave { replicas, pages, .. } = self.saving.running.take().unwrap_or_default();
-        for (id, record) in replicas {
-            self.own.release(&id, self.saving.deferred_replicas.contains(&id).then_some(record));
+        let RunningSave { records, pages, .. } = self.saving.running.take().unwrap_or_default();
+        for (id, record) in records {
+            self.own.release(&id, self.saving.deferred_records.contains(&id).then_some(record));
         }
         self.saving.saved_pages.extend(pages.into_iter().flatten());
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::answers::Promise;
+use super::answers::{FailedSave, Promise};
 use super::registering::ReplicaCause;
 use super::{AgentWrites, WriteTicket};
 use crate::error::LocalServiceError;
@@ -55,7 +55,12 @@ impl AgentWrites {
         }
         let ticket = match promise.records.is_empty() {
             true => self.answer_after_change_since(revision, promise),
-            false => self.answer_after_save(Promise { is_shared: true, starts_leases: true, ..promise }),
+            false => self.answer_after_save(Promise {
+                is_shared: true,
+                starts_leases: true,
+                failed_save: FailedSave::Ignored,
+                ..promise
+            }),
         };
         Ok(RenewedSession { ttl: renewal.ttl, at: renewal.at, ticket })
     }

@@ -373,15 +373,27 @@ fn rebooted_with(check: Check) -> AgentWrites {
 #[test]
 fn the_time_until_a_deregistration_begins_with_a_failure_and_not_with_a_reboot() {
     let mut check = Check::tcp("h:1");
-    check.successes_before_passing = 3;
     check.deregister_critical_after = Some(Duration::from_millis(100));
     let mut writes = rebooted_with(check);
-    writes.apply_result("c", None, CheckOutcome::passing(""));
     turn_at(&mut writes, 500);
     assert_eq!(level(&writes, "c"), Level::Critical);
     writes.apply_result("c", None, CheckOutcome::critical(""));
     turn_at(&mut writes, 700);
     assert!(writes.registered(&w()).is_none());
+}
+
+#[test]
+fn one_success_restores_a_check_that_was_passing_unless_it_has_failed_first() {
+    let mut check = Check::tcp("h:1");
+    check.successes_before_passing = 3;
+    for (first, expected) in [(Level::Passing, Level::Passing), (Level::Critical, Level::Critical)] {
+        let mut writes = rebooted_with(check.clone());
+        assert!(writes.awaits_first_results());
+        writes.apply_result("c", None, CheckOutcome::new(first, ""));
+        assert!(!writes.awaits_first_results());
+        writes.apply_result("c", None, CheckOutcome::passing(""));
+        assert_eq!(level(&writes, "c"), expected);
+    }
 }
 
 #[test]

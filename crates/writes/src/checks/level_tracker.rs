@@ -62,6 +62,12 @@ impl LevelTracker {
         Self { level, ..Self::new(check) }
     }
 
+    /// The state of a check that was passing before a start: critical until its first success.
+    pub(crate) fn awaiting_success(check: &Check) -> Self {
+        let successes = check.successes_before_passing.saturating_sub(1);
+        Self { successes, ..Self::with_level(check, Level::Critical) }
+    }
+
     pub(crate) const fn level(&self) -> Level {
         self.level
     }

@@ -96,6 +96,10 @@ pub struct Check {
     /// Whether this is the lease of its instance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_lease: bool,
+    /// Whether the agent has added this check, because the instance has no other.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[doc(hidden)]
+    pub is_default: bool,
     /// Whether a user has written [`TIMEOUT`] as the timeout. `/v2` has another default, so it must be sent then.
     #[serde(skip)]
     #[doc(hidden)]
@@ -122,6 +126,14 @@ pub struct Check {
 }
 
 impl Check {
+    /// The ids of the checks that follow the connection of a client begin with this.
+    #[doc(hidden)]
+    pub const CONNECTION_PREFIX: &'static str = "connection:";
+
+    pub(crate) fn is_of_connection(&self) -> bool {
+        self.id.starts_with(Self::CONNECTION_PREFIX)
+    }
+
     /// Creates a check of this kind, with the defaults that the fields of [`Check`] describe.
     pub fn new(kind: CheckKind) -> Self {
         let hold_down = (!kind.is_level_reported()).then(HoldDown::default);
@@ -139,6 +151,7 @@ impl Check {
             hold_down,
             deregister_critical_after: None,
             is_lease: false,
+            is_default: false,
             states_default_timeout: false,
             port_at_member: None,
             is_of_own_program: false,

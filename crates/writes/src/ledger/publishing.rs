@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use super::AgentLedger;
 use super::pages::OwnPages;
-use tidings_core::ledger::{HEADER_PAGE, LedgerHeader, LedgerPage, MemberPhase, RankedStatement, StatementSlot};
+use tidings_core::ledger::{
+    AgentNotice, HEADER_PAGE, LedgerHeader, LedgerPage, MemberPhase, RankedStatement, StatementSlot,
+};
 use tidings_core::rate_limit::TokenBucket;
 use tidings_core::time::Time;
 
@@ -18,6 +20,8 @@ pub(crate) struct Publishing {
     pages: OwnPages,
     /// The clock in the last header; `None` if a header is due.
     published_clock_us: Option<u64>,
+    notice: Option<AgentNotice>,
+    is_notice_due: bool,
     pace: TokenBucket,
     last_attempt_at: Time,
 }
@@ -27,6 +31,8 @@ impl Default for Publishing {
         Self {
             pages: OwnPages::default(),
             published_clock_us: None,
+            notice: None,
+            is_notice_due: false,
             pace: TokenBucket::new(1.0 / PUBLISH_EVERY.as_secs_f64(), PUBLISHED_AT_ONCE, Time::ZERO),
             last_attempt_at: Time::ZERO,
         }
@@ -62,13 +68,8 @@ impl AgentLedger {
             return Vec::new();
         }
         let mut pages = Vec::new();
-        if self.publishing.published_clock_us.is_none() {
-            let clock_us = self.ledger.clock.time_us();
-            let horizons_us = self.horizons.latest_us;
-            let header = LedgerHeader { clock_us, horizons_us, has_disk: self.has_disk };
-            self.publishing.published_clock_us = Some(clock_us);
-            let sync = Some(self.sync.own.clone());
-            pages.push(LedgerPage { number: HEADER_PAGE, header: Some(header), sync, statements: Vec::new() });
+        if std::mem::take(&mut self.publishing.is_notice_due) || self.is_header_due() {
+            pages.push(self.header_page());
         }
         for number in self.publishing.pages.take_due() {
             let kept = self.publishing.pages.slots_on(number).filter_map(|slot| self.ledger.store.at(slot));
@@ -78,19 +79,46 @@ impl AgentLedger {
         pages
     }
 
+    /// Sets what the agent tells programs.
+    pub(crate) fn set_notice(&mut self, notice: AgentNotice) {
+        self.publishing.is_notice_due |= self.publishing.notice.as_ref() != Some(&notice);
+        self.publishing.notice = Some(notice);
+    }
+
+    pub(crate) const fn notice(&self) -> Option<&AgentNotice> {
+        self.publishing.notice.as_ref()
+    }
+
+    /// Until the cluster has shared instances, an agent publishes only its notice.
+    fn is_header_due(&self) -> bool {
+        self.is_in_use() && self.publishing.published_clock_us.is_none()
+    }
+
+    fn header_page(&mut self) -> LedgerPage {
+        let mut page = LedgerPage { number: HEADER_PAGE, notice: self.notice().cloned(), ..LedgerPage::default() };
+        if self.is_in_use() {
+            let clock_us = self.ledger.clock.time_us();
+            self.publishing.published_clock_us = Some(clock_us);
+            page.header =
+                Some(LedgerHeader { clock_us, horizons_us: self.horizons.latest_us, has_disk: self.has_disk });
+            page.sync = Some(self.sync.own.clone());
+        }
+        page
+    }
+
     /// Notes that the node has refused a page. It is given out again.
     pub(crate) fn note_refused_page(&mut self, number: u16) {
         match number {
-            HEADER_PAGE => self.publishing.published_clock_us = None,
+            HEADER_PAGE => self.publishing.is_notice_due = true,
             _ => self.publishing.pages.publish_again(number),
         }
     }
 
     pub(crate) fn next_publication(&self) -> Option<Time> {
-        let Publishing { pages, published_clock_us, last_attempt_at, .. } = &self.publishing;
-        // Until the cluster has shared instances, an agent publishes nothing.
-        let may_publish = self.is_in_use() && matches!(self.ledger.phase, MemberPhase::Ready | MemberPhase::Draining);
-        (may_publish && (published_clock_us.is_none() || pages.has_due())).then(|| *last_attempt_at + PUBLISH_EVERY)
+        let Publishing { pages, is_notice_due, last_attempt_at, .. } = &self.publishing;
+        let may_publish = matches!(self.ledger.phase, MemberPhase::Ready | MemberPhase::Draining);
+        let is_due = *is_notice_due || self.is_header_due() || (self.is_in_use() && pages.has_due());
+        (may_publish && is_due).then(|| *last_attempt_at + PUBLISH_EVERY)
     }
 
     pub(crate) fn unpublish(&mut self, slot: &StatementSlot) {

@@ -212,7 +212,7 @@ impl AgentLedger {
         }
     }
 
-    /// Ends the operator's changes of a replica that is withheld, so that the next registration of its id has none.
+    /// Ends the operator's changes of a withheld or drained replica, so that the next registration of its id has none.
     pub(crate) fn end_changes_of(&mut self, id: &SharedId) {
         let ends: Vec<_> = self.ledger.history(id).changes().filter_map(RankedStatement::end_of_change).collect();
         for end in ends {

@@ -4,7 +4,6 @@ use std::ffi::OsString;
 
 use clap::Arg;
 use rustix::process::Signal;
-use tidings_agent_base::checks::Check;
 use tidings_agent_base::services::ServiceDefinition;
 
 use super::signals::parse_stop_signal;
@@ -12,10 +11,6 @@ use crate::member::dev;
 use crate::settings::node_args::{NodeArgs, instance_id};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::spec::{self, check};
-
-/// The proxies of the manual ask DNS once a second, and a template needs a reload. Together with the default timeout,
-/// this fits into the ten seconds that Docker gives a container to stop.
-const DRAIN_DELAY: &str = "3s";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -61,9 +56,9 @@ pub(crate) struct RunCommandArgs {
     pub(super) node: NodeArgs,
 
     /// A health check of the service, such as tcp:127.0.0.1:8080; repeatable; only with a single --service
-    #[arg(long, env = "TIDINGS_CHECK", value_name = "CHECK", value_delimiter = '\n', value_parser = check::parse)]
+    #[arg(long, env = "TIDINGS_CHECK", value_name = "CHECK", value_delimiter = '\n', value_parser = check::parse_or_none)]
     #[arg(long_help = check::HELP, help_heading = "Services")]
-    check: Vec<Check>,
+    check: Vec<check::CheckChoice>,
 
     /// Register services without a check as healthy; without this option, they are healthy while their address accepts
     /// TCP connections, and no service is healthy if its callers cannot reach the command
@@ -130,7 +125,7 @@ impl RunCommandArgs {
         }
         match if services.is_empty() { of_file.as_mut_slice() } else { services.as_mut_slice() } {
             _ if self.check.is_empty() => {}
-            [service] => service.checks.append(&mut self.check),
+            [service] => self.check.drain(..).for_each(|check| check.add_to(service)),
             several => {
                 let message = format!("--check belongs to one --service, and there are {}", several.len());
                 return Err(CliFailure::new(Exit::Usage, message));
@@ -146,6 +141,5 @@ fn option(option: Arg) -> Arg {
     // `run` refuses these.
     let is_refused = ["output", "control", "exit_on_eof", "exit_after_isolation", "restart_timeout"]
         .contains(&option.get_id().as_str());
-    let option = if option.get_id() == "drain_delay" { option.default_value(DRAIN_DELAY) } else { option };
     dev::with_default_name(option).hide(is_refused)
 }

@@ -71,11 +71,12 @@ pub(crate) async fn run(
         args.node.name = format!("{}-{}", args.node.name, port.unwrap_or_else(std::process::id));
         dev::set(&mut shown, "name", args.node.name.clone());
     }
-    let (member, plans) = validate(&args.node, &shown)?;
+    let (mut member, plans) = validate(&args.node, &shown)?;
     if args.node.service.is_empty() && plans.http.is_none() {
         // No caller can know of this command.
         args.node.drain_delay = Duration::ZERO;
     }
+    member.builder = member.builder.drain_delay(args.node.drain_delay);
     let ids: Vec<Key> = args.node.service.iter().map(|one| instance_id(&one.instance, &args.node.name)).collect();
     let port = open_port();
     let prepared = program::prepare(&args.command, ids.first(), port.as_ref());
@@ -93,7 +94,7 @@ pub(crate) async fn run(
     // The command starts anew, so what its checks found before says nothing about it.
     agent.services.discard_saved_levels();
     let servers = agent.open(plans).await?;
-    let notify = Notify::start(&agent.registry, ProcessLifetime::OutlivesMember);
+    let notify = Notify::start(&agent.services, ProcessLifetime::OutlivesMember);
     let older = present_listeners();
     let program = match prepared.start(&program::as_parent(&agent.registry, &values, &shown)) {
         Ok(program) => program,
@@ -144,7 +145,12 @@ async fn register(
 ) -> Result<Vec<Arc<Reachability>>, CliFailure> {
     let mut examined = Vec::new();
     let mut further_checks = Vec::new();
-    for service in args.node.service.iter_mut().filter(|one| !args.no_check && one.instance.address.port != 0) {
+    for service in &mut args.node.service {
+        // This check counts from the start, because the command is known to be starting.
+        let is_checked = std::mem::take(&mut service.has_default_check) || !service.checks.is_empty();
+        if !is_checked || args.no_check || service.instance.address.port == 0 {
+            continue;
+        }
         let older = if service.checks.is_empty() { older.clone() } else { BTreeSet::new() };
         add_tcp_check(service, agent.registry.peer().addr.ip(), !args.no_stall_check);
         let reachability = Reachability::new(service.instance.clone(), agent.registry.clone(), tree.clone(), older);

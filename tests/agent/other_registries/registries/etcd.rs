@@ -347,13 +347,16 @@ async fn a_key_that_has_left_a_crashed_agent_can_be_deleted_and_does_not_return_
 }
 
 #[tokio::test]
-async fn a_put_does_not_undo_a_drain() {
+async fn only_a_put_with_another_lease_undoes_a_drain() {
     let a = agent("a", &[]).await;
     let id = a.grant(60).await;
     a.put("web/1", "h:1", id).await.unwrap();
-    a.services.update(&"web/1".into(), |instance| instance.status = "draining".parse().unwrap()).await.unwrap();
+    a.services.drain(&"web/1".into(), std::time::Duration::ZERO).await.unwrap();
+    a.keep_alive(id).await;
     a.put("web/1", "h:1", id).await.unwrap();
     assert!(a.keys().await.is_empty());
+    a.put("web/1", "h:1", a.grant(60).await).await.unwrap();
+    assert_eq!(a.keys().await.len(), 1);
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from tidings._base_member import starting
 from tidings._errors import InvalidError, StoppedError, TidingsError
 from tidings._gunicorn.check import BadStatus, HttpCheck
 from tidings._gunicorn.worker import Workers
@@ -87,8 +88,11 @@ class Master:
 
         setattr(self._arbiter, method, both)
 
+    def _stated_fields(self) -> InstanceFields:
+        return starting(self._offer.fields) if self._offer.check else self._offer.fields
+
     def _register(self, member: Member) -> Registration:
-        fields = self._offer.fields.copy()
+        fields = self._stated_fields().copy()
         if not self._is_serving:
             fields["status"] = "starting"
         instance = Registration(wait(member._register_server(self._offer.service, self._bound, fields)))
@@ -158,7 +162,7 @@ class Master:
             if self._has_worker and not self._is_serving:
                 self._is_serving = True
                 self._add_check(self._member, self._instance)
-                self._instance.update(status=self._offer.fields.get("status", "passing"))
+                self._instance.update(status=self._stated_fields().get("status", "passing"))
             self._follow_address()
             if not self._arbiter.master_pid and self._take_over_at <= time.monotonic():
                 self._take_over()

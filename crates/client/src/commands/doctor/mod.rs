@@ -28,7 +28,8 @@ use self::members::{
 };
 use self::restart::{about_restart, has_data_dir};
 use self::services::{
-    about_addresses, about_failover, about_gone_services, about_marks, about_mismatches, about_services, about_weights,
+    about_addresses, about_failover, about_gone_services, about_maintenance, about_marks, about_mismatches,
+    about_own_maintenance, about_services, about_weights,
 };
 use self::shared::about_shared;
 use super::Common;
@@ -225,13 +226,26 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     if report.has_large_records {
         report.say(Grade::Skipped, "addresses", "to read all instances would double the agent's memory", "");
     } else {
-        examine(&mut report, api, "addresses", "/v2/view", &[about_addresses, about_weights, about_marks]).await?;
+        examine(
+            &mut report,
+            api,
+            "addresses",
+            "/v2/view",
+            &[about_addresses, about_weights, about_marks, about_maintenance],
+        )
+        .await?;
     }
     examine(&mut report, api, "listeners", "/v2/address-mismatches", &[about_mismatches]).await?;
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));
-    examine(&mut report, api, "counters", "/v2/stats", &[about_certificates, about_stats, about_restart, about_shared])
-        .await?;
+    examine(
+        &mut report,
+        api,
+        "counters",
+        "/v2/stats",
+        &[about_certificates, about_stats, about_restart, about_shared, about_own_maintenance],
+    )
+    .await?;
     if !report.needs_identities && report.unreachable > 0 {
         // The agent would ask the unreachable members too, and their streams would fail when they return.
         report.say(

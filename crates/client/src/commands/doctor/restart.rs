@@ -35,7 +35,12 @@ pub(super) fn about_restart(report: &mut DoctorReport, stats: &StatsJson) {
         (
             "agent_lost_at_restart",
             "services that were registered over HTTP are lost at a restart",
-            "start the agent with --data-dir DIR",
+            "start the agent without --no-data-dir",
+        ),
+        (
+            "agent_lacks_directory",
+            "the agent could not make its data directory, and refuses registrations without a lease",
+            "its log says why; start it with --data-dir DIR, or with --no-data-dir to accept their loss",
         ),
         (
             "agent_entries_lost",
@@ -53,7 +58,7 @@ pub(super) fn about_restart(report: &mut DoctorReport, stats: &StatsJson) {
     if found.is_empty() {
         let kept = match report.has_data_dir {
             true => "this agent saves what is registered at it, and all shared instances without a lease",
-            false => "no --data-dir: a restart keeps only the configured instances, without an operator's changes",
+            false => "no data directory: a restart keeps only the configured instances, without an operator's changes",
         };
         report.ok("restart", kept);
     }

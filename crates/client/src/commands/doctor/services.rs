@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tidings_core::collect::CollectTree as _;
-use tidings_core::records::Instance;
+use tidings_core::records::{Instance, InstanceStatus};
 
 use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::outages::{gone, outage_name};
 use crate::commands::situation;
 use crate::output::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 use crate::output::notices::{ClusterNotices, service_arguments};
-use crate::v2::{AddressMismatchesJson, InstanceJson, ServiceSummaryJson, ServicesJson, ViewJson};
+use crate::v2::{AddressMismatchesJson, InstanceJson, ServiceSummaryJson, ServicesJson, StatsJson, ViewJson};
 
 pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson) {
     let names = |is_meant: &dyn Fn(&ServiceSummaryJson) -> bool| -> Vec<String> {
@@ -82,6 +82,25 @@ pub(super) fn about_weights(report: &mut DoctorReport, view: &ViewJson) {
         let found = format!("all healthy instances have the weight 0: {}", named(&weightless));
         let next = format!("balancers and DNS leave them out; tidings get {first}, then tidings weight ID WEIGHT");
         report.say(Grade::Warn, "weights", found, next);
+    }
+}
+
+/// Lists the instances in maintenance, because one that is forgotten keeps them out for ever.
+pub(super) fn about_maintenance(report: &mut DoctorReport, view: &ViewJson) {
+    let is_out = |one: &&InstanceJson| matches!(one.record.status, InstanceStatus::Maintenance(_));
+    let out = view.instances.iter().filter(|one| one.member_state.is_present() && one.origin.is_none()).filter(is_out);
+    let out: Vec<_> = out.map(|one| format!("{} at {}", one.record.id, one.member)).collect();
+    if !out.is_empty() {
+        let next = "if that is forgotten, tidings maint off INSTANCE ends it, or tidings maint off on their machine";
+        report.say(Grade::Warn, "maintenance", format!("these are in maintenance: {}", named(&out)), next);
+    }
+}
+
+/// The maintenance of a machine also keeps out what is deployed there later.
+pub(super) fn about_own_maintenance(report: &mut DoctorReport, stats: &StatsJson) {
+    if stats.stats.get("agent_open_maintenance").is_some_and(|count| *count > 0) {
+        let found = "this agent is in a maintenance without a time limit, so new instances here get no calls either";
+        report.say(Grade::Warn, "maintenance", found, "tidings maint off ends it");
     }
 }
 

@@ -156,7 +156,7 @@ fn what_a_restart_loses_is_told_with_the_option_that_helps() {
         (text(&report.findings[0], "/result"), text(&report.findings[0], "/next"))
     };
     assert_eq!(look(0).0, "ok");
-    assert!(look(1).0 == "warn" && look(1).1.contains("--data-dir"));
+    assert!(look(1).0 == "warn" && look(1).1.contains("--no-data-dir"));
 }
 
 #[test]

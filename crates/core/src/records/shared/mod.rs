@@ -11,7 +11,7 @@ mod statement;
 
 pub use metadata::NamedLease;
 pub use overrides::{StatusOverride, WeightOverride};
-pub use page::{HEADER_PAGE, LedgerHeader, LedgerPage, PAGES_MAX, SyncState};
+pub use page::{AgentNotice, HEADER_PAGE, LedgerHeader, LedgerPage, Maintenance, PAGES_MAX, SyncState};
 pub(crate) use rank::RANK_TIME_MAX_US;
 pub use rank::Rank;
 pub use seen::VersionVector;

@@ -1,10 +1,13 @@
 //! Pages: the records in which an agent publishes statements.
 
+use std::net::IpAddr;
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::{RankedStatement, VersionVector};
 
-/// The page that has only the [`LedgerHeader`].
+/// The page that has no statements, but what an agent says of itself.
 pub const HEADER_PAGE: u16 = 0;
 
 /// The most pages of one agent. They fit into its records beside its instances, and hold all statements at the limits.
@@ -19,8 +22,31 @@ pub struct LedgerPage {
     pub header: Option<LedgerHeader>,
     /// It comes with the header.
     pub sync: Option<SyncState>,
+    /// Only the first page has one, also while the cluster has no shared instances.
+    pub notice: Option<AgentNotice>,
     /// The statements.
     pub statements: Vec<RankedStatement>,
+}
+
+/// What an agent tells the programs of its cluster.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct AgentNotice {
+    /// Its name.
+    pub name: Arc<str>,
+    /// The address that it advertises.
+    pub machine: IpAddr,
+    /// The maintenance of its machine.
+    pub maintenance: Option<Maintenance>,
+}
+
+/// A maintenance, by the wall clock of one member.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Maintenance {
+    /// The reason, for people.
+    #[serde(default)]
+    pub reason: Arc<str>,
+    /// When it ends by itself, in milliseconds since the Unix epoch.
+    pub until_ms: Option<u64>,
 }
 
 /// What an agent says of itself. It also offers the agent as a keeper.

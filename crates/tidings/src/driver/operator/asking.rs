@@ -15,7 +15,7 @@ use crate::net::streams::Streams;
 use crate::registry::AgentSeam;
 use tidings_core::effect::StreamFailure;
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::Key;
+use tidings_core::records::{Instance, Key};
 use tidings_core::view::Service;
 use tidings_core::view::scope::LookupScope;
 
@@ -175,7 +175,9 @@ fn shows(service: &Service, owner: NodeId, changed: &ChangedInstance) -> bool {
     let record = &changed.record;
     let listed = service.all().into_iter().find(|one| one.member.peer.id == owner && one.instance.id == record.id);
     match changed.is_withdrawn {
-        true => listed.is_none_or(|one| one.instance.registered_at != record.registered_at),
+        true => listed.is_none_or(|one| {
+            one.instance.registered_at != record.registered_at || one.instance.meta.contains_key(Instance::DRAINED)
+        }),
         false => listed.is_some_and(|one| *one.instance == *record),
     }
 }

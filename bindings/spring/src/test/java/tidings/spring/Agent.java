@@ -32,11 +32,11 @@ final class Agent {
     }
 
     void start() throws IOException {
-        launch("node", "--output", "jsonl", "--control", "stdin", "--exit-on-eof");
+        launch("node", "--output", "jsonl", "--control", "stdin", "--exit-on-eof", "--no-data-dir");
     }
 
     void startWithTokens(Path tokens) throws IOException {
-        launch("node", "--control", "stdin", "--exit-on-eof", "--http-tokens", tokens.toString());
+        launch("node", "--control", "stdin", "--exit-on-eof", "--no-data-dir", "--http-tokens", tokens.toString());
     }
 
     /** Starts `tidings run`, and returns the variables that its program gets, as arguments for Spring. */
