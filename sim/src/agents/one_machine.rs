@@ -61,8 +61,9 @@ enum Effect {
     Register(u16),
     Withdraw,
     TakeOut(bool),
-    /// A heartbeat, or a registration in the same session.
-    Nothing,
+    /// A registration in the same session.
+    Reconnect,
+    Heartbeat,
 }
 
 impl Effect {
@@ -71,7 +72,7 @@ impl Effect {
             Self::Register(number) => (number, is_out && subject != Subject::Leased),
             Self::Withdraw => (0, false),
             Self::TakeOut(is_out) => (number, is_out && (number != 0 || subject == Subject::Machine)),
-            Self::Nothing => (number, is_out),
+            Self::Reconnect | Self::Heartbeat => (number, is_out),
         }
     }
 }
@@ -160,9 +161,9 @@ impl OneMachineHistory {
                 (Effect::Register(port), LocalRequest::Register(instance(id.as_str(), port)).into())
             }
             (Subject::Leased, 0, Some(_)) => (Effect::TakeOut(true), LocalRequest::Drain(id).into()),
-            (Subject::Leased, 1, Some(run)) => (Effect::Nothing, leased_registration(run)),
+            (Subject::Leased, 1, Some(run)) => (Effect::Reconnect, leased_registration(run)),
             (Subject::Leased, 2, Some(run)) => {
-                (Effect::Nothing, AgentRequest::Renew(id, Some(SessionKey { space: IdSpace::Etcd, id: run.into() })))
+                (Effect::Heartbeat, AgentRequest::Renew(id, Some(SessionKey { space: IdSpace::Etcd, id: run.into() })))
             }
             (Subject::Leased, ..) => (Effect::Register(port), leased_registration(port)),
         };
@@ -199,13 +200,15 @@ impl OneMachineHistory {
             }
             // Only the writes of a lease are acknowledged without a save.
             let is_saved = answer == Some(AgentAnswer::Done)
-                && !matches!(effect, Effect::Nothing)
+                && !matches!(effect, Effect::Reconnect | Effect::Heartbeat)
                 && !(self.is_disk_full && subject == Subject::Leased);
             if is_saved {
                 allowed.on_disk.clear();
             }
-            // The other agents know that a new run has replaced the saved one.
-            if subject == Subject::Leased && matches!(effect, Effect::Register(_)) && !is_saved {
+            // The other agents know that a later registration has replaced the saved one. The client then repeats it.
+            let may_be_unsaved = self.is_disk_full || answer != Some(AgentAnswer::Done);
+            if subject == Subject::Leased && matches!(effect, Effect::Register(_) | Effect::Reconnect) && may_be_unsaved
+            {
                 allowed.on_disk.insert((0, false));
             }
             allowed.on_disk.extend(&allowed.now);

@@ -16,7 +16,7 @@ use super::query::ConsulQuery;
 use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::TaggedName;
 use super::unshared::UnsharedExternals;
-use super::warnings::{CATALOG_FIELDS, require_check_or_known_fields};
+use super::warnings::{CATALOG_FIELDS, CATALOG_SERVICE_FIELDS, require_check_or_known_fields};
 use super::{ConsulApi, register};
 use crate::state::HttpState;
 use tidings_agent_base::catalog::index::WatchedSubject;
@@ -186,6 +186,9 @@ pub(super) async fn register(
     let body = JsonBody::of(&said)?;
     let mut definition = register::catalog(&http, body, query.parameters.value("ns"))?;
     require_check_or_known_fields(&definition, body, CATALOG_FIELDS)?;
+    if let Ok(Some(service)) = body.object("service") {
+        require_check_or_known_fields(&definition, service, CATALOG_SERVICE_FIELDS)?;
+    }
     warnings.examine_node(body);
     // A check that is registered again keeps its level. But clients of the catalog report a new level by registering
     // the check again.

@@ -45,6 +45,7 @@ use tidings_agent_base::http::error_response::{ErrorResponse, check_service, wit
 use tidings_core::view::Service;
 use unshared::UnsharedExternals;
 use warnings::RegistrationWarnings;
+pub use warnings::has_unknown_field;
 
 const JSON: &str = "application/json";
 

@@ -51,6 +51,36 @@ pub(super) const CATALOG_FIELDS: &[&str] = &[
     "writerequest",
 ];
 
+/// The same for the `Service` of such a registration. Its checks stand beside it.
+pub(super) const CATALOG_SERVICE_FIELDS: &[&str] = &[
+    "address",
+    "connect",
+    "contenthash",
+    "createindex",
+    "datacenter",
+    "enabletagoverride",
+    "id",
+    "kind",
+    "locality",
+    "meta",
+    "modifyindex",
+    "namespace",
+    "partition",
+    "peername",
+    "port",
+    "proxy",
+    "service",
+    "socketpath",
+    "taggedaddresses",
+    "tags",
+    "weights",
+];
+
+/// Whether the definition of a service has content in a field that Consul does not know.
+pub fn has_unknown_field(service: JsonBody<'_>) -> bool {
+    service.unknown(SERVICE_FIELDS).any(|(_, value)| !is_blank(value))
+}
+
 /// An unknown field may be a misspelt check, without which the instance would pass for ever.
 pub(super) fn require_check_or_known_fields(
     definition: &ServiceDefinition,
@@ -59,7 +89,7 @@ pub(super) fn require_check_or_known_fields(
 ) -> Result<(), ErrorResponse> {
     let unknown = body.unknown(known).find(|(_, value)| !is_blank(value));
     let Some((field, _)) = unknown.filter(|_| definition.checks.is_empty()) else { return Ok(()) };
-    let next = "name a check Check or Checks, or leave the field out";
+    let next = "name a check Check or Checks at the top of the request, or leave the field out";
     let field = shortened(field);
     Err(ErrorResponse::bad_request(format!("the field {field:?} is unknown, and the service has no check; {next}")))
 }

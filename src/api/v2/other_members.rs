@@ -58,7 +58,7 @@ pub(super) async fn change_instance(
         (true, false) => format!("instance {:?} of a stopped agent has this change when it returns", id.as_str()),
         (false, false) if stays_in_maintenance(&change, &changed.record) => format!(
             "instance {:?} is still in maintenance: either its program has set that status, and must end it, or all of \
-             {name} is in maintenance, which tidings maint off at that agent ends",
+             {name} or its machine is in maintenance, which tidings maint off at the agent there ends",
             id.as_str()
         ),
         (false, _) => format!("instance {:?} of {name} {}", id.as_str(), outcome(&changed)),

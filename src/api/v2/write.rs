@@ -301,6 +301,10 @@ pub(super) async fn maintain_all(
 ) -> Result<Response, ErrorResponse> {
     let maintenance = Some(maintenance(said)?);
     if query.flag("agent_only")? {
+        if http.services.with_writes(|writes| writes.machine_maintenance().is_some()) {
+            let text = "the whole machine is in maintenance; to put its programs back in service, end that first";
+            return Err(ErrorResponse::new(StatusCode::CONFLICT, text));
+        }
         http.services.set_member_maintenance(maintenance).await?;
         return Ok(done("all instances of this agent are in maintenance"));
     }

@@ -29,6 +29,14 @@ const CONNECTS_AT_ONCE: usize = 32;
 /// A port of this machine that does not answer in this time gives no result.
 const CONNECT_WITHIN: Duration = Duration::from_millis(250);
 
+/// An address that this machine lacks, as ::1 may be, refuses too. Other errors are no fault of the program.
+const REFUSALS: [ErrorKind; 4] = [
+    ErrorKind::ConnectionRefused,
+    ErrorKind::AddrNotAvailable,
+    ErrorKind::NetworkUnreachable,
+    ErrorKind::HostUnreachable,
+];
+
 /// The most servers that are examined for a stall at the same time.
 const STALL_PROBES_MAX: usize = 8;
 
@@ -56,12 +64,14 @@ impl PortWatch {
         let (mut open, mut doubtful, mut closed) = (Vec::new(), Vec::new(), Vec::new());
         let mut stalling = BTreeMap::<_, Vec<_>>::new();
         for port in ports {
-            let addresses = machine.addresses(&port.address);
+            let mut addresses = machine.addresses(&port.address);
+            // An address that has left this machine is still tried, because it may have moved to another.
+            addresses.retain(|addr| port.state != PortState::Unseen || machine.has(addr.ip()));
             let reached = |addr: &SocketAddr| {
                 let covering = listeners.at(addr.port()).iter().filter(|one| one.covers(*addr));
                 Some((*addr, covering.map(|one| one.queue_len).max()?))
             };
-            match (addresses.iter().find_map(reached), port.state) {
+            match (addresses.iter().filter(|addr| machine.has(addr.ip())).find_map(reached), port.state) {
                 (Some((_, 0)), PortState::Open) => {}
                 (Some((_, 0)), _) | (Some(_), PortState::Unseen | PortState::Closed) => open.push(port),
                 (Some((addr, _)), state) => {
@@ -108,8 +118,7 @@ pub(super) async fn try_ports(shared: &LocalServicesInner, ports: Vec<SilentPort
     let connect = async |SilentPort(port, addresses)| {
         let outcome = match timeout(CONNECT_WITHIN, TcpStream::connect(&addresses[..])).await {
             Ok(Ok(_)) => CheckOutcome::passing("the port accepts connections"),
-            // An address that this machine lacks, as ::1 may be, refuses too.
-            Ok(Err(error)) if matches!(error.kind(), ErrorKind::ConnectionRefused | ErrorKind::AddrNotAvailable) => {
+            Ok(Err(error)) if REFUSALS.contains(&error.kind()) => {
                 CheckOutcome::critical(format!("nothing listens at {} any more", addresses[0]))
             }
             _ => return,
@@ -136,9 +145,13 @@ impl MachineAddresses {
         Self { advertised: shared.registry.peer().addr.ip().to_canonical(), all: interfaces::ips(), name: host_name() }
     }
 
-    /// Where the callers of an instance arrive; nowhere if that is not on this machine.
+    fn has(&self, ip: IpAddr) -> bool {
+        ip.is_loopback() || self.all.contains(&ip)
+    }
+
+    /// Where the callers of an instance arrive; nowhere for the name of another machine.
     fn addresses(&self, stated: &Endpoint) -> Vec<SocketAddr> {
-        let mut ips = match &stated.host {
+        let ips = match &stated.host {
             _ if stated.port == 0 => Vec::new(),
             host if host.is_wildcard() => vec![self.advertised],
             Host::Ip(ip) => vec![ip.to_canonical()],
@@ -146,7 +159,6 @@ impl MachineAddresses {
             Host::Name(name) if name.eq_ignore_ascii_case(&self.name) => vec![self.advertised],
             Host::Name(_) => Vec::new(),
         };
-        ips.retain(|ip| ip.is_loopback() || self.all.contains(ip));
         ips.into_iter().map(|ip| SocketAddr::new(ip, stated.port)).collect()
     }
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 use tidings::net::advertise::Advertise;
-use tidings_agent_api::consul::{consul_check, consul_check_ignored, consul_service};
+use tidings_agent_api::consul::{consul_check, consul_check_ignored, consul_service, has_unknown_field};
 use tidings_agent_base::checks::Check;
 use tidings_agent_base::formats::json_body::JsonBody;
 use tidings_agent_base::services::ServiceDefinition;
@@ -183,6 +183,8 @@ struct ConsulImport<'a> {
     notes: Vec<String>,
     /// The services that have lost a check, or a field that may have been one.
     unchecked: BTreeSet<String>,
+    /// The services with an unknown key. If they have no check, that may be a misspelt one.
+    with_unknown_key: BTreeSet<String>,
 }
 
 impl<'a> ConsulImport<'a> {
@@ -193,6 +195,7 @@ impl<'a> ConsulImport<'a> {
             checks: LatestById::new(),
             notes: Vec::new(),
             unchecked: BTreeSet::new(),
+            with_unknown_key: BTreeSet::new(),
         };
         let mut checks = Vec::new();
         for (file, content) in files {
@@ -211,6 +214,10 @@ impl<'a> ConsulImport<'a> {
         for (file, check) in checks {
             import.outer_check(file, check);
         }
+        for (service, _) in import.checks.in_order() {
+            import.with_unknown_key.remove(service);
+        }
+        import.unchecked.append(&mut import.with_unknown_key);
         if import.services.by_id.is_empty()
             && import.notes.is_empty()
             && let Some(first) = files.first()
@@ -270,6 +277,9 @@ impl<'a> ConsulImport<'a> {
         if has_misspelt_check || CHECK_LISTS.iter().any(|key| body.objects(key).is_err()) {
             self.unchecked.insert(id.clone());
         }
+        if has_unknown_field(body) {
+            self.with_unknown_key.insert(id.clone());
+        }
         for (number, check) in (1..).zip(&checks) {
             let default_id = if checks.len() == 1 { format!("service:{id}") } else { format!("service:{id}:{number}") };
             self.check(&format!("{place}: check {}", label(*check)), *check, &id, &default_id);
@@ -280,7 +290,12 @@ impl<'a> ConsulImport<'a> {
     /// Converts a check that is defined outside of its service. Without an id, its name is the id.
     fn outer_check(&mut self, file: &str, body: JsonBody<'_>) {
         let place = format!("{file}: check {}", label(body));
-        let Some(service) = body.text("serviceid").ok().flatten().filter(|id| self.services.contains(id)) else {
+        let named = body.text("serviceid").ok().flatten();
+        let Some(service) = named.filter(|id| self.services.contains(id)) else {
+            // In Consul, a check of the node counts for all its services.
+            if named.is_none() {
+                self.unchecked.extend(self.services.by_id.keys().map(ToString::to_string));
+            }
             return self.note(&place, &"not imported, because it belongs to no imported service");
         };
         // Consul refuses a check without both. The id for it must not be that of another check.
@@ -419,6 +434,15 @@ mod tests {
         let file = ConfigFile::parse(Path::new("t.toml"), text, &settings).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
         let specs = file.values.get("service").map(|(specs, _)| specs.as_slice()).unwrap_or_default();
         specs.iter().map(|spec| spec::parse_service(spec).expect("it was checked")).collect()
+    }
+
+    #[test]
+    fn a_check_of_the_node_and_a_misspelt_one_count_as_lost() {
+        let check = json!({ "name": "disk", "ttl": "1m" });
+        let lost = |content| imported(&[("web.json", content)]).unchecked.len();
+        assert_eq!(lost(json!({ "service": { "name": "web" }, "check": check })), 1);
+        assert_eq!(lost(json!({ "service": { "name": "web", "chek": check } })), 1);
+        assert_eq!(lost(json!({ "service": { "name": "web", "owner": "me", "check": check } })), 0);
     }
 
     #[test]

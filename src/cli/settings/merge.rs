@@ -1,6 +1,7 @@
 //! Merges the flags, the variables and the configuration file into one command line, and remembers where each value
 //! comes from. A flag wins over its variable, and the variable over the file. Tables and services merge entry by entry.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 
@@ -104,6 +105,7 @@ impl MergedArguments {
 
     /// Removes each entry of a table, and each service, that a stronger source has too.
     pub(crate) fn remove_overridden(&mut self) {
+        self.keep_stronger_of("data_dir", "no_data_dir");
         let member = self.first("name").unwrap_or_default().to_string_lossy().into_owned();
         let arguments = self.commands.iter_mut().flat_map(|command| &mut command.arguments);
         for GivenArgument { definition, sources } in arguments.filter(|argument| argument.sources.len() > 1) {
@@ -115,6 +117,21 @@ impl MergedArguments {
                 taken.extend(keys);
             }
         }
+    }
+
+    /// Of two arguments that exclude each other, removes the one with the weaker source.
+    fn keep_stronger_of(&mut self, one: &str, other: &str) {
+        let weakness = |id| {
+            let source = self.sources(id).first().filter(|source| source.values != ["false"])?;
+            Some((source.is_from_file, !source.origin.starts_with("flag")))
+        };
+        let weaker = match weakness(one).zip(weakness(other)).map(|(one, other)| one.cmp(&other)) {
+            Some(Ordering::Less) => other,
+            Some(Ordering::Greater) => one,
+            Some(Ordering::Equal) | None => return,
+        };
+        let arguments = self.commands.iter_mut().flat_map(|command| &mut command.arguments);
+        arguments.filter(|argument| argument.definition.get_id() == weaker).for_each(|one| one.sources.clear());
     }
 
     /// The name of the first subcommand.

@@ -1,6 +1,7 @@
 """What an agent has acknowledged holds, and a program gets calls only while it runs. All with default settings."""
 
 import os
+import select
 import signal
 import socket
 import subprocess
@@ -37,8 +38,8 @@ def command(machine, line, agent=0):
     return done.returncode, done.stdout
 
 
-def program(machine, service, port):
-    words = [f"{service}:{port}", "--no-check", "--drain-delay", "0s", "--join", SEED, "--", "sleep", "600"]
+def program(machine, service, port, *options):
+    words = [f"{service}:{port}", "--no-check", "--drain-delay", "0s", "--join", SEED, *options, "--", "sleep", "600"]
     started = machine.start(f"{service}-{time.monotonic()}", machine.tidings, "run", "--bind", "127.0.0.1:0", *words)
     started.wait_for_line("offers")
     return started
@@ -120,6 +121,39 @@ def test_the_maintenance_of_a_machine_reaches_its_programs_whenever_they_start(m
     assert len(called(agent, "web") + called(agent, "cart")) == 2
 
 
+def test_a_maintenance_is_never_narrowed_and_any_agent_of_the_machine_ends_it(machine):
+    other, agent = start(machine, 0), start(machine, 1)
+    program(machine, "web", 8080)
+    program(machine, "stubborn", 8081, "--remote-changes", "false")
+    until("both get calls", lambda: called(agent, "web") and called(agent, "stubborn"))
+    text = command(machine, "maint on", agent=1)[1]
+    assert ("web has lost" in text, "stubborn has lost" in text) == (True, False), text
+    assert command(machine, "maint on --agent-only", agent=1)[0] == 7
+    assert command(machine, "maint off")[0] == 0
+    agent.stop(signal.SIGTERM)
+    assert called(other, "web") == []
+    assert command(machine, "maint off --machine")[0] == 0
+    until("it is back", lambda: called(other, "web"))
+
+
+def test_a_drained_instance_is_withdrawn_whenever_its_heartbeats_end(machine):
+    agent = start(machine)
+    for name, ttl_ms in [("expires", 2_000), ("loses-its-check", 60_000)]:
+        agent.register("web", name, host="10.0.0.9", checks=[{"kind": "ttl", "ttl_ms": ttl_ms, "status": "passing"}])
+        assert command(machine, f"drain {name}")[0] == 0
+    agent.call("/v1/agent/check/deregister/service:loses-its-check", "PUT")
+    until("both are gone", lambda: not agent.call("/v2/instances")["instances"])
+
+
+def test_a_flag_wins_over_the_variable_for_the_data_directory(machine):
+    def shown(variable, *flags):
+        words = [machine.tidings, "config", "show", *flags]
+        return subprocess.run(words, env=variable, capture_output=True, text=True, timeout=60, check=True).stdout
+
+    assert 'data_dir = "there"' in shown({"TIDINGS_NO_DATA_DIR": "true"}, "--data-dir", "there")
+    assert "there" not in shown({"TIDINGS_DATA_DIR": "there"}, "--no-data-dir").replace("there ", "")
+
+
 def test_only_the_next_run_undoes_a_drain(machine):
     first, second = start(machine, 0, "--eureka"), start(machine, 1, "--eureka")
     eureka(first)
@@ -166,8 +200,12 @@ def test_an_instance_without_a_check_gets_no_calls_once_its_port_has_closed(mach
     agent.stop(signal.SIGUSR2)
     agent = start(machine, 0, *files)
     assert called(agent, "web") == always
-    with socket.create_server(("127.0.0.1", 9000)):
+    with socket.create_server(("127.0.0.1", 9000)) as server:
         until("both are back", lambda: len(called(agent, "web")) == 5)
+        for _ in range(10):
+            if select.select([server], [], [], 0)[0]:
+                server.accept()[0].close()
+        assert not select.select([server], [], [], 3)[0], "a healthy server gets no connections"
 
 
 def test_a_server_that_accepts_nothing_is_out_while_another_serves(machine):
@@ -191,3 +229,5 @@ def test_consul_refuses_what_would_lose_a_check_or_can_never_succeed(machine):
     check = {"TTL": "1h"}
     for fields, status in [({"HealthCheck": check}, 400), ({"HealthCheck": {}}, 200), ({"Checks": [check] * 65}, 400)]:
         assert agent.ask("/v1/agent/service/register", "PUT", {"Name": "web", **fields}).status == status, fields
+    nested = {"Node": "x", "Address": "10.0.0.9", "Service": {"Service": "web", "Port": 80, "Check": check}}
+    assert agent.ask("/v1/catalog/register", "PUT", nested).status == 400

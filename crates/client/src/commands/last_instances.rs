@@ -43,7 +43,13 @@ impl TakenOut<'_> {
         }
         let result = change.await;
         // With these codes the change is made, but it is not saved, or the drain was cut off.
-        if let (Ok(loss), Ok(()) | Err(CliFailure { exit: Exit::Failed | Exit::Forced, .. })) = (loss, &result) {
+        if let (Ok(mut loss), Ok(()) | Err(CliFailure { exit: Exit::Failed | Exit::Forced, .. })) = (loss, &result) {
+            // A program may not obey, and then its services would still lose their last instance.
+            if matches!(self, Self::Programs | Self::Machine)
+                && let Ok(rest) = Loss::find(api, self).await
+            {
+                loss.services.retain(|service| !rest.services.contains(service));
+            }
             loss.tell(screen).await;
         }
         result

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hyper::Method;
 use serde_json::json;
+use tidings_core::ledger::IdSpace;
 use tidings_core::records::{Host, InstanceStatus};
 
 use super::http::{AgentClient, percent_encoded};
@@ -69,8 +70,12 @@ pub(super) async fn set_maintenance(
         &separate,
         "it ends with tidings maint off INSTANCE, or at its time limit",
     );
-    // A program that obeys its agent needs no maintenance of its own, which a plain `maint off` would not end.
-    instances.retain(|one| !(begins && one.member_id != agent.member_id && is_in_machine_maintenance(one)));
+    // What obeys the agent needs no maintenance of its own, which a plain `maint off` would not end.
+    let may_move = |one: &InstanceJson| one.member_id == agent.member_id && IdSpace::of(&one.record).is_some();
+    instances.retain(|one| match begins {
+        true => may_move(one) || !is_in_machine_maintenance(one),
+        false => !one.record.status.is_serving(),
+    });
     let imported: Vec<_> = instances.extract_if(.., |one| one.origin.is_some()).collect();
     warn("these are imported, and stay as they are", &imported, "change them in their source");
     let down: Vec<_> = instances.extract_if(.., |one| !one.member_state.is_present() && !is_entry(one)).collect();
@@ -86,7 +91,7 @@ pub(super) async fn set_maintenance(
     let changed = request.change_all(api, screen, &instances).await.map_err(|failure| {
         CliFailure::new(
             failure.exit,
-            format!("{failure}; only a part of the machine is changed, so repeat the command"),
+            format!("{failure}; only a part of the machine is changed; remove that cause, and repeat"),
         )
     })?;
     if begins {

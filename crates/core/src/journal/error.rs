@@ -7,7 +7,7 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
     /// Another running process uses the directory.
-    #[error("data directory {path:?} is in use by another process")]
+    #[error("data directory {path:?} is in use by another process; each member needs its own name and directory")]
     InUse {
         /// The directory.
         path: PathBuf,

@@ -1,7 +1,7 @@
 //! What a member knows of the agents of its cluster: whether there are any, and whether one of them has put the
 //! member's machine into maintenance.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use crate::time::Time;
 
 #[derive(Default, Debug)]
 pub(super) struct KnownAgents {
-    present: BTreeSet<NodeId>,
+    /// With the [`AgentNotice::ends`] of each.
+    present: BTreeMap<NodeId, u8>,
     /// By the name of the agent, which outlasts its id.
     orders: BTreeMap<Arc<str>, MachineOrder>,
     /// Whether this member is an agent itself.
@@ -49,7 +50,7 @@ impl OwnInstances {
 
     /// Whether a member is an agent.
     pub fn is_agent(&self, id: NodeId) -> bool {
-        if id == self.me() { self.agents.is_agent } else { self.agents.present.contains(&id) }
+        if id == self.me() { self.agents.is_agent } else { self.agents.present.contains_key(&id) }
     }
 
     /// Makes this member an agent. The maintenance of another agent does not reach its instances.
@@ -64,15 +65,18 @@ impl OwnInstances {
         self.follow_machine_orders();
     }
 
-    /// Takes in what an agent says now. If it is gone, its maintenance of this machine holds until it is back, or until
-    /// the time limit: the agent of a machine in maintenance is likely to stop.
+    /// Takes in what an agent says now. If it is gone, its maintenance of this machine holds until it is back, an
+    /// operator ends it, or its time is up: the agent of a machine in maintenance is likely to stop.
     pub(crate) fn read_agent_notice(&mut self, agent: NodeId, notice: Option<AgentNotice>) {
-        let Some(AgentNotice { name, machine, maintenance }) = notice else {
+        let Some(AgentNotice { name, machine, maintenance, ends }) = notice else {
             self.agents.present.remove(&agent);
             let own = self.member.address;
             return self.agents.orders.retain(|_, order| order.agent != agent || share_machine(order.machine, own));
         };
-        self.agents.present.insert(agent);
+        let KnownAgents { present, orders, .. } = &mut self.agents;
+        if present.insert(agent, ends).is_some_and(|before| before != ends) {
+            orders.retain(|_, order| present.contains_key(&order.agent) || !share_machine(order.machine, machine));
+        }
         self.agents.orders.remove(&name);
         if let Some(maintenance) = maintenance {
             let ends_at = maintenance.ends_at(self.clock);

@@ -109,6 +109,8 @@ impl AgentWrites {
             check_field(&FieldChange::Maintenance(Some(maintenance.clone())))?;
             self.own.records_in_maintenance(maintenance.clone()).try_for_each(|record| check_size(&record))?;
         }
+        let ends_for_machine = maintenance.is_none() && reach == MaintenanceReach::Machine;
+        self.maintenance_ends = self.maintenance_ends.wrapping_add(u8::from(ends_for_machine));
         self.own.set_member_maintenance(maintenance);
         self.maintains_machine = reach == MaintenanceReach::Machine;
         self.update_notice();
@@ -137,7 +139,8 @@ impl AgentWrites {
 
     fn set_notice(&mut self) {
         let (name, maintenance) = (Arc::clone(&self.setup.name), self.machine_maintenance().cloned());
-        self.ledger.set_notice(AgentNotice { name, machine: self.own.address(), maintenance });
+        let ends = self.maintenance_ends;
+        self.ledger.set_notice(AgentNotice { name, machine: self.own.address(), maintenance, ends });
     }
 
     /// Withdraws an instance. The id of a shared one is removed at all agents.

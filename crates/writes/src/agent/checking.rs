@@ -101,11 +101,13 @@ impl AgentWrites {
         &self.checking.results
     }
 
-    /// The checks that were added, redefined or removed since the last call, by id.
+    /// The checks that were added, redefined or removed since the last call, by id. A default check counts as removed,
+    /// because it has no runs of its own.
     pub fn take_redefined_checks(&mut self) -> Vec<(Arc<str>, Option<NumberedCheck>)> {
         let numbered = |state: &CheckState| NumberedCheck { serial: state.serial, check: Arc::clone(&state.check) };
         let ids = std::mem::take(&mut self.checking.redefined);
-        ids.into_iter().map(|id| (Arc::clone(&id), self.table.check(&id).map(numbered))).collect()
+        let to_run = |id: &str| self.table.check(id).filter(|state| !state.check.is_default);
+        ids.into_iter().map(|id| (Arc::clone(&id), to_run(&id).map(numbered))).collect()
     }
 
     /// Adds a check to an instance, or with `None` to the member, and returns its id.
@@ -147,6 +149,7 @@ impl AgentWrites {
     pub fn remove_check(&mut self, id: &str) -> Result<WriteTicket, LocalServiceError> {
         let owner = self.table.remove_check(id).ok_or_else(|| LocalServiceError::unknown_check(id))?;
         self.undoing.note_check_removal(owner.as_ref().unwrap_or(&Key::member()), id);
+        owner.iter().for_each(|of| self.withdraw_if_drained(of));
         Ok(self.answer_after_redefinition(&Arc::from(id), owner.as_ref(), FailedSave::Reported))
     }
 
@@ -248,7 +251,9 @@ impl AgentWrites {
                         self.note_new_level(&id);
                     }
                     self.watch_substitute(&id);
-                    self.withdraw_if_drained(&id);
+                    if let Some(of) = self.owner_of_check(&id).flatten().cloned() {
+                        self.withdraw_if_drained(&of);
+                    }
                 }
                 Some(None) => self.withdraw_overdue(&id),
                 // Another check has withdrawn its instance just now.

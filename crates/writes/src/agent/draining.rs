@@ -72,6 +72,7 @@ impl AgentWrites {
     /// Ends a drain. If its id was registered again meanwhile, the new instance stays as it is.
     pub fn end_drain(&mut self, drain: InstanceDrain, rights: &WriteRights) -> Result<WriteTicket, LocalServiceError> {
         let own = self.registered(&drain.id).map(|(own, _)| own.clone());
+        self.undoing.note_drain_end(&drain.id, drain.serial);
         match (drain.end, own) {
             (DrainEnd::Removal(replica, rank), _) => self.remove(&removal_of(&replica), rank, rights),
             (DrainEnd::Withdrawal, Some(own)) if own.serial == drain.serial => self.deregister(&drain.id, rights),
@@ -87,8 +88,10 @@ impl AgentWrites {
             self.saving.note_statement();
         }
         own.changes = OperatorChanges { is_draining: true, ..OperatorChanges::default() };
-        self.table.set_drained(&own.stated().id);
+        let id = own.stated().id.clone();
+        self.table.set_drained(&id);
         self.put(own);
+        self.withdraw_if_drained(&id);
         self.answer_after_save(Promise::default())
     }
 
@@ -118,10 +121,9 @@ impl AgentWrites {
     }
 
     /// Withdraws a drained instance whose reports have ended. A lease has its own time for that.
-    pub(super) fn withdraw_if_drained(&mut self, check: &str) {
-        let Some(id) = self.owner_of_check(check).flatten().cloned() else { return };
-        if self.registered(&id).is_some_and(|(own, one)| one.is_drained && !own.is_shared()) {
-            self.remove_instance(&id);
+    pub(super) fn withdraw_if_drained(&mut self, id: &Key) {
+        if self.registered(id).is_some_and(|(own, one)| one.is_drained && !own.is_shared()) && !self.is_renewed(id) {
+            self.remove_instance(id);
             self.saving.save_soon(self.now());
         }
     }

@@ -115,6 +115,8 @@ pub struct AgentWrites {
     refusing: BTreeMap<Endpoint, Arc<str>>,
     /// Whether the maintenance of the member is that of its whole machine.
     maintains_machine: bool,
+    /// See [`AgentNotice::ends`](tidings_core::ledger::AgentNotice::ends).
+    maintenance_ends: u8,
     /// Whether the ledger has read the headers of other agents as that of an agent.
     has_read_headers: bool,
     /// The numbers of the pages that the node is being given.
@@ -148,6 +150,7 @@ impl AgentWrites {
             undoing: undoing::Undoing::default(),
             answers: answers::Answers::default(),
             maintains_machine: false,
+            maintenance_ends: 0,
             standing_in: standing_in::StandingIn::default(),
             withholding: withholding::Withholding::default(),
             has_read_headers: false,

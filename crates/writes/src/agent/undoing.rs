@@ -54,7 +54,16 @@ impl Undoing {
         }
     }
 
-    /// And the removal of a check.
+    /// An instance whose drain has ended meanwhile does not come back.
+    pub(super) fn note_drain_end(&mut self, id: &Key, serial: u64) {
+        for earlier in self.of(id) {
+            if matches!(earlier, Earlier::Instance(one) if one.0.serial == serial && one.0.changes.is_draining) {
+                *earlier = Earlier::Nothing;
+            }
+        }
+    }
+
+    /// The removal of a check holds too.
     pub(super) fn note_check_removal(&mut self, id: &Key, check: &str) {
         for earlier in self.of(id) {
             match earlier {

@@ -37,6 +37,8 @@ pub struct AgentNotice {
     pub machine: IpAddr,
     /// The maintenance of its machine.
     pub maintenance: Option<Maintenance>,
+    /// Changes whenever an operator ends the maintenance of the machine. That also ends one of an agent that is gone.
+    pub ends: u8,
 }
 
 /// A maintenance, by the wall clock of one member.
