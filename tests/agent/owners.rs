@@ -328,7 +328,9 @@ async fn an_address_means_all_instances_of_its_process_in_every_service_namespac
     a.run(0, "weight 192.0.2.7:80 5 --member b");
     assert_eq!(states(), json!([["api", "passing", 5], ["app", "passing", 1], other]));
     assert!(a.run(3, "drain 192.0.2.7:82").contains("with the id or the address"));
-    let drained: Value = serde_json::from_str(&a.run(0, "drain 192.0.2.7:80 --output json")).expect("JSON");
+    let drained = a.run(0, "drain 192.0.2.7:80 --output json");
+    let (drained, _) = drained.split_once("warning: api").expect("standard error names the losses");
+    let drained: Value = serde_json::from_str(drained).expect("JSON");
     assert_eq!(drained["done"], "changed 2 of 2 instances at 192.0.2.7:80");
     assert_eq!(states(), json!([other]));
 }

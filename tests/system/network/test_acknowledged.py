@@ -147,7 +147,7 @@ def test_a_drained_instance_is_withdrawn_whenever_its_heartbeats_end(machine):
 
 def test_a_flag_wins_over_the_variable_for_the_data_directory(machine):
     def shown(variable, *flags):
-        words = [machine.tidings, "config", "show", *flags]
+        words = [machine.tidings, "config", "show", "--", *flags]
         return subprocess.run(words, env=variable, capture_output=True, text=True, timeout=60, check=True).stdout
 
     assert 'data_dir = "there"' in shown({"TIDINGS_NO_DATA_DIR": "true"}, "--data-dir", "there")
