@@ -10,11 +10,13 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::Value;
+use tokio::time::Instant;
 
 use super::json::ok;
+use super::measure_workload;
 use super::types::{
     MEASURE_MAX_MS, MEASURE_MIN_MS, MeasureRequestJson, MeasuredSettingJson, MeasuredZoneJson, MeasurementJson,
-    ProbedMemberJson, StallClassJson, StallsJson, millis,
+    ProbedMemberJson, StallClassJson, StallsJson, WorkloadJson, millis,
 };
 use crate::state::HttpState;
 use tidings::driver::StallSummary;
@@ -48,8 +50,12 @@ pub(super) async fn measure(
     let zones = by_zone(&present, own_zone);
     let measured_zones = &zones[..zones.len().min(MEASURED_ZONES_MAX)];
     let chosen = choose(measured_zones, own);
-    let measured = http.registry.seam().measure(chosen.iter().map(|member| member.peer.id).collect(), lasts).await?;
-    let measured = measured.ok_or_else(|| {
+    let seam = http.registry.seam();
+    let probing = seam.measure(chosen.iter().map(|member| member.peer.id).collect(), lasts);
+    let began = Instant::now();
+    let (measured, workload) = measure_workload::during(&http, probing).await;
+    let workload = WorkloadJson { observed_ms: millis(began.elapsed()), ..workload };
+    let measured = measured?.ok_or_else(|| {
         ErrorResponse::new(StatusCode::CONFLICT, "the agent runs another measurement; try again when that has ended")
     })?;
     let probed = measured
@@ -69,6 +75,7 @@ pub(super) async fn measure(
         probed: probed.collect(),
         stalls: stalls_json(&measured.stalls),
         tuning: tuning_json(&measured.tuning),
+        workload: Some(workload),
     }))
 }
 

@@ -13,6 +13,7 @@ mod identity;
 pub(super) mod json;
 mod key_owner;
 mod measure;
+mod measure_workload;
 pub(super) mod messaging;
 mod openapi;
 mod operation;

@@ -41,6 +41,23 @@ pub struct MeasurementJson {
     pub stalls: StallsJson,
     /// The agent's protocol settings by name: time spans with their units, and counts.
     pub tuning: BTreeMap<Cow<'static, str>, MeasuredSettingJson>,
+    /// Absent at an agent of 0.1.6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<WorkloadJson>,
+}
+
+/// The instances of the whole cluster, and what became of them during a measurement.
+#[derive(Clone, Copy, Default, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct WorkloadJson {
+    pub instances: u64,
+    /// The mean size of the records that were registered or changed, or else of all.
+    pub record_bytes: u64,
+    /// The time in which the following were counted.
+    pub observed_ms: u64,
+    pub changes: u64,
+    pub registrations: u64,
+    pub withdrawals: u64,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

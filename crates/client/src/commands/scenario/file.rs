@@ -3,7 +3,7 @@
 use crate::v2::{MeasuredSettingJson, MeasuredZoneJson, MeasurementJson};
 
 use super::text::{ScenarioText, counted, quoted, span};
-use super::{network, stalls};
+use super::{network, stalls, workload};
 
 /// The scenario file for a measurement.
 pub(super) fn scenario(measured: &MeasurementJson) -> String {
@@ -22,10 +22,9 @@ pub(super) fn scenario(measured: &MeasurementJson) -> String {
     text.line("");
     network::write_loss(&mut text, measured);
     text.line("");
-    text.comment(
-        "UNKNOWN: bursts of loss, duplicates, bandwidth, and the instances of members. The simulator takes its \
-         defaults. Add them to `link` and to `[workload]` if they matter.",
-    );
+    text.comment("UNKNOWN: bursts of loss, duplicates and bandwidth. Add them to `link` if they matter.");
+    text.line("");
+    workload::write(&mut text, measured);
     text.line("");
     write_tuning(&mut text, measured);
     text.line("");

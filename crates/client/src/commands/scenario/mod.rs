@@ -6,6 +6,7 @@ mod stalls;
 #[cfg(test)]
 mod tests;
 mod text;
+mod workload;
 
 use std::io::IsTerminal as _;
 use std::time::Duration;
@@ -25,8 +26,10 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Measure the cluster, and print it as a scenario for tidings-sim.
 ///
 /// The agent probes members of each zone, 200 times a second in all. The scenario has the number of members, their
-/// zones, round trips, loss, the agent's stalls and its settings. Comments say what each figure rests on, and what is
-/// unknown. Example: tidings scenario >cluster.toml && tidings-sim tune cluster.toml
+/// zones, round trips, loss, the instances and their changes, the agent's stalls and its settings. Comments say what
+/// each figure rests on, and what is unknown.
+///
+/// Example: tidings scenario >cluster.toml && tidings-sim tune cluster.toml
 #[derive(Debug, clap::Args)]
 pub struct ScenarioArgs {
     /// How long to measure, from 1s to 10m; a small loss needs a long time

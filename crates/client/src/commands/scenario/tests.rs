@@ -34,6 +34,9 @@ fn in_zones([own, near, far]: [&str; 3]) -> Value {
     (measured["probed"][3]["late"], measured["probed"][3]["late_max_us"]) = (json!(3), json!(380_000));
     let classes = [(36, 400), (4, 1_500), (1, 9_000)].map(|(count, ms)| json!({ "count": count, "longest_ms": ms }));
     measured["stalls"] = json!({ "observed_ms": 3_600_000, "min_ms": 60, "sleep_ms": 110, "classes": classes });
+    measured["workload"] = json!({
+        "instances": 12, "record_bytes": 240, "observed_ms": 10_000, "changes": 25, "registrations": 1, "withdrawals": 0,
+    });
     measured
 }
 
@@ -106,6 +109,17 @@ fn stalls_that_are_more_frequent_than_a_step_can_be_freeze_several_members() {
         (json!(2_500), json!([{ "count": 3_600, "longest_ms": 90 }]));
     let scenario = written(measured);
     assert!(scenario.ends_with("every = \"1.2ms\"\nfreeze = \"any 3\"\n"), "{scenario}");
+}
+
+#[test]
+fn a_workload_beyond_the_simulator_is_cut_down_with_a_comment() {
+    let mut measured = in_zones(["a", "b", "c"]);
+    (measured["members"], measured["workload"]["instances"]) = (json!(500), json!(100_000));
+    measured["workload"]["changes"] = json!(900_000);
+    let scenario = written(measured);
+    for expected in ["A member has 200 instances", "instances = 4\n", "true rate is 90000", "changes_per_s = 5000\n"] {
+        assert!(scenario.contains(expected), "{expected} is not in {scenario}");
+    }
 }
 
 #[test]

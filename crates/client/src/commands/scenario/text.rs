@@ -59,7 +59,7 @@ pub(super) fn counted(count: impl ToString, noun: &str) -> String {
 }
 
 /// A number with three significant digits, or all of its whole ones.
-fn rounded(number: f64) -> String {
+pub(super) fn rounded(number: f64) -> String {
     let decimals = (2.0 - number.log10().floor()).clamp(0.0, 6.0) as usize;
     let text = format!("{number:.decimals$}");
     if decimals == 0 { text } else { text.trim_end_matches('0').trim_end_matches('.').to_owned() }
