@@ -300,12 +300,18 @@ def simulate(options: argparse.Namespace, name: str, text: str, *metrics: str) -
     """The means of these metrics over all seeds. The scenario is kept beside the results, under this name."""
     file = options.results.with_suffix(f".{name}.toml")
     file.write_text(text)
-    command = [str(options.simulator.resolve()), "run", str(file), "--seeds", str(options.seeds)]
+    # The real cluster made one run, so its maximum is compared with that of one run, and not with that of all.
+    runs = [simulate_seed(options.simulator, file, seed, metrics) for seed in range(1, options.seeds + 1)]
+    return [statistics.fmean(values) for values in zip(*runs, strict=True)]
+
+
+def simulate_seed(simulator: Path, file: Path, seed: int, metrics: tuple[str, ...]) -> list[float]:
+    command = [str(simulator.resolve()), "run", str(file), "--seed", str(seed)]
     run = subprocess.run(command, capture_output=True, text=True, check=False)
-    means = dict(re.findall(r"^ +(\S+) +([\d.]+) ", run.stdout, re.MULTILINE))
-    if run.returncode != 0 or not means.keys() >= set(metrics):
+    values = dict(re.findall(r"^ +(\S+) +([\d.]+)\s", run.stdout, re.MULTILINE))
+    if run.returncode != 0 or not values.keys() >= set(metrics):
         raise NotMeasured(f"`{' '.join(command)}` failed, or lacks {', '.join(metrics)}:\n{run.stdout}{run.stderr}")
-    return [float(means[metric]) for metric in metrics]
+    return [float(values[metric]) for metric in metrics]
 
 
 def print_row(name: str, real: float, simulated: float, near_zero: float = 0) -> bool:

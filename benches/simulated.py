@@ -17,7 +17,7 @@ import textwrap
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NoReturn, TypedDict
+from typing import NoReturn, NotRequired, TypedDict
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/performance.md"
@@ -37,22 +37,26 @@ class Measurement(TypedDict):
 
     machine: str
     runs: list[Run]
+    pooled: NotRequired[dict[str, float]]
 
 
 @dataclass(frozen=True)
 class Column:
-    """One figure of `tidings-sim run`, summed up over the seeds."""
+    """One figure of `tidings-sim run`, summed up over the seeds. A percentile is that of all their events."""
 
     title: str
     figure: str
-    summary: Callable[[list[float]], float]
+    summary: Callable[[list[float]], float] | None
     text: Callable[[float], str]
 
-    def cell(self, runs: list[Run]) -> str:
+    def cell(self, measurement: Measurement) -> str:
+        runs = measurement["runs"]
         values = [run["figures"][self.figure] for run in runs if self.figure in run["figures"]]
         if not values:
             return "none"
-        text = self.text(self.summary(values))
+        if self.summary is None and len(runs) > 1:
+            values = [measurement["pooled"][self.figure]] * len(values)
+        text = self.text((self.summary or max)(values))
         return text if len(values) == len(runs) else f"{text} (in {len(values)} runs)"
 
 
@@ -106,10 +110,11 @@ def whole(number: float) -> str:
 
 
 mean = statistics.fmean
-MEDIAN = Column("median", "detect_last_p50_ms", mean, duration)
+POOLED = None
+MEDIAN = Column("median", "detect_last_p50_ms", POOLED, duration)
 WORST = Column("worst", "detect_last_max_ms", max, duration)
 WRONG = Column("wrong", "false_downs", sum, whole)
-HEALED = Column("views equal after", "heal_ms", max, duration)
+HEALED = Column("healed after", "heal_ms", max, duration)
 PACKETS = Column("packets/s", "packets_per_s_mean", mean, "{:.1f}".format)
 BYTES = Column("bytes/s", "bytes_per_s_mean", mean, whole)
 CHANGES = Column("changes a minute", "state_changes_per_min_max", max, whole)
@@ -117,22 +122,22 @@ LOST_CALLS = Column("avoidable lost calls", "calls_avoidable_share", mean, perce
 NOTICED = Column("noticed or over after", "held_marked_after_max_ms", max, duration)
 BACK = Column("back after", "held_cleared_after_max_ms", max, duration)
 PROPAGATION = [
-    Column("true p50", "canary_took_p50_ms", mean, short_duration),
-    Column("true p99", "canary_took_p99_ms", mean, short_duration),
-    Column("reported p50", "canary_told_p50_ms", mean, short_duration),
-    Column("reported p99", "canary_told_p99_ms", mean, short_duration),
+    Column("true p50", "canary_took_p50_ms", POOLED, short_duration),
+    Column("true p99", "canary_took_p99_ms", POOLED, short_duration),
+    Column("reported p50", "canary_told_p50_ms", POOLED, short_duration),
+    Column("reported p99", "canary_told_p99_ms", POOLED, short_duration),
     Column("received", "canaries_heard_share", mean, percent),
 ]
 DROPPED = Column("local instances dropped", "local_dropped", sum, whole)
 ARRIVAL = [
-    Column("at home, median", "arrival_p50_ms", mean, short_duration),
+    Column("at home, median", "arrival_p50_ms", POOLED, short_duration),
     Column("worst", "arrival_max_ms", max, short_duration),
-    Column("everywhere, median", "arrival_everywhere_p50_ms", mean, any_duration),
+    Column("everywhere, median", "arrival_everywhere_p50_ms", POOLED, any_duration),
     Column("worst", "arrival_everywhere_max_ms", max, any_duration),
 ]
 BUSY = [
-    Column("median kill", "detect_median_p50_ms", mean, duration),
-    Column("95 of 100 kills", "detect_median_p95_ms", max, duration),
+    Column("median kill", "detect_median_p50_ms", POOLED, duration),
+    Column("95 of 100 kills", "detect_median_p95_ms", POOLED, duration),
     WRONG,
     Column("packets/s", "running_packets_per_s_mean", mean, "{:.1f}".format),
     Column("bytes/s", "running_bytes_per_s_mean", mean, whole),
@@ -241,10 +246,19 @@ def main() -> int:
 def measure(simulator: str, row: Row) -> Measurement:
     runs = [run_seed(simulator, row, seed) for seed in range(1, row.seeds + 1)]
     print(f"{sum(run['figures']['processor_ms'] for run in runs) / 1000:6.1f} s  {row.key}", flush=True)
-    shown = {column.figure for table in TABLES if row in table.rows for column in table.columns}
+    columns = [column for table in TABLES if row in table.rows for column in table.columns]
+    shown = {column.figure for column in columns}
     for run in runs:
         run["figures"] = {name: round(value, 6) for name, value in run["figures"].items() if name in shown}
-    return {"machine": machine(), "runs": runs}
+    measurement: Measurement = {"machine": machine(), "runs": runs}
+    if row.seeds > 1 and any(column.summary is POOLED for column in columns):
+        measurement["pooled"] = {name: value for name, value in run_all_seeds(simulator, row).items() if name in shown}
+    return measurement
+
+
+def run_all_seeds(simulator: str, row: Row) -> dict[str, float]:
+    output = subprocess.run([simulator, "run", *row.key.split()], stdout=subprocess.PIPE, text=True, check=False).stdout
+    return {name: float(value) for name, value in re.findall(r"^  (\w+_ms) +([\d.]+) ", output, re.MULTILINE)}
 
 
 def run_seed(simulator: str, row: Row, seed: int) -> Run:
@@ -300,7 +314,7 @@ def markdown(table: Table, results: dict[str, Measurement]) -> str:
         cells, seeds = ["not measured"] + [""] * (len(table.columns) - 1), str(row.seeds)
         if row.key in results:
             runs = results[row.key]["runs"]
-            cells = [column.cell(runs) for column in table.columns]
+            cells = [column.cell(results[row.key]) for column in table.columns]
             # The limits of a scenario are those of tidings, so plain foca is not held to them.
             if failures(runs) and not row.is_foca:
                 seeds += f", {failures(runs)} failed a check"

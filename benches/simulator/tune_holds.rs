@@ -1,8 +1,9 @@
-//! Asks `tune` random questions, and checks each offered row in ordinary runs with seeds that `tune` did not use. The
-//! offered rows are an answer that meets all wishes, and the confirmed choices if the wishes conflict.
+//! Asks `tune` random questions, and checks each offered row in long, ordinary runs with seeds that `tune` did not use.
+//! The offered rows are the answer, and the confirmed choices if the wishes conflict.
 //!
 //! `cargo run --release -p tidings-benches --features simulator --example tune_holds -- [QUESTIONS [SEED]]`. The exit
-//! code is 1 if a row does not hold for more than one question in twenty.
+//! code is 1 if, in twenty questions, more than one "met" is wrong, more than two answers leave detection or traffic
+//! open, or any figure is off.
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -14,68 +15,106 @@ use rayon::prelude::*;
 use serde_json::{Value, json};
 use tidings_sim::run::{RunOptions, RunOutcome, run};
 use tidings_sim::scenario::Scenario;
+use tidings_sim::statistics::count_above;
 use tidings_sim::sweep::at_point;
-use tidings_sim::timeline::Step;
-use tidings_sim::tune::{TuneAdvice, TuneQuestion, TuneRequirements, TuneWorld, advise};
+use tidings_sim::tune::{TuneQuestion, TuneRequirements, TuneWorld, advise};
 use tidings_sim::units::{Share, Span};
 
 /// Far from the seeds of `tune`.
 const FRESH_SEED: u64 = 1 << 40;
-const CRASHES: usize = 1_000;
-/// Ejections and traffic are measured in this many runs, each of as many members times seconds.
-const QUIET_RUNS: u64 = 5;
-const QUIET_MEMBER_S: u64 = 24_000;
+const RUNS: u64 = 2;
+const CRASHES_PER_RUN: u64 = 300;
+/// The age of the cluster at the first crash. After that, each member crashes about once in this time, and restarts.
+const AGE_S: u64 = 3_600;
 /// Pauses that the cluster has less often than this are too rare for those runs.
-const RARE_ABOVE: Duration = Duration::from_secs(20);
+const RARE_ABOVE: Duration = Duration::from_secs(1_200);
 /// They are measured in this many new clusters, with one pause in each.
-const RARE_PAUSE_RUNS: u64 = 100;
+const RARE_PAUSE_RUNS: u64 = 300;
 /// How often a member pauses. The questions take these in turn.
 const PAUSES_EVERY: [&str; 7] = ["30s", "1m", "5m", "1h", "24h", "168h", "730h"];
 /// The default of `--time-max`.
 const TIME_MAX: Duration = Duration::from_secs(300);
 /// The settings that `tune` chooses.
 const TUNED: [&str; 4] = ["probe_interval", "probe_timeout", "machine_pause", "process_pause"];
+/// What IPv4, UDP and a cluster key add to a packet.
+const PACKET_OVERHEAD_BYTES: f64 = 48.0;
+const HOURS_PER_MONTH: f64 = 730.0;
+
+#[derive(Default)]
+struct Tally {
+    met: u64,
+    wrongly_met: u64,
+    /// Answers with a verdict other than "not shown" for both detection and traffic.
+    definite: u64,
+    /// 99th percentiles that are over 20 % too low, and traffic that is over 10 % off.
+    figures_off: u64,
+}
 
 fn main() -> ExitCode {
     let mut numbers = std::env::args().skip(1).map(|text| text.parse::<u64>().expect("arguments are numbers"));
     let (questions, first) = (numbers.next().unwrap_or(20), numbers.next().unwrap_or(1));
-    let (mut rows, mut failed) = (0, 0);
+    let mut tally = Tally::default();
     for seed in first..first + questions {
         let (words, question) = question(seed);
         #[expect(clippy::disallowed_methods, reason = "the search gets as long as a user gives it")]
         let began = Instant::now();
         let advice = advise(&question, false, &|| began.elapsed() > TIME_MAX).expect("the question is valid");
         println!("{seed}: {words}\n  after {:.0?}: {}", began.elapsed(), advice.headline());
-        let offered = offered_rows(&advice, question.wishes);
-        let broken = offered.iter().filter(|(scenario, claimed)| !holds(scenario, claimed)).count();
-        rows += offered.len();
-        failed += u64::from(broken > 0);
+        let result = json!(advice);
+        tally.definite +=
+            u64::from(["detection", "traffic"].iter().all(|wish| result["verdicts"][wish] != "not_shown"));
+        for row in offered_rows(&result) {
+            let settings = TUNED.map(|name| (name.to_owned(), row[name].as_str().expect("a time").to_owned()));
+            let scenario = at_point(advice.scenario(), "a row", &settings).expect("tune offers valid settings");
+            let are_ejections_met = row["is_answer"] == true && result["verdicts"]["ejections"] == "met";
+            tally.check(row, &scenario, question.wishes, are_ejections_met);
+        }
     }
-    println!("{rows} rows were offered; for {failed} of {questions} questions, one did not hold");
-    ExitCode::from(u8::from(failed * 20 > questions))
+    let Tally { met, wrongly_met, definite, figures_off } = tally;
+    println!(
+        "{wrongly_met} of {met} \"met\" are wrong; {definite} answers are definite; {figures_off} figures are off"
+    );
+    ExitCode::from(u8::from(wrongly_met * 20 > questions || definite * 10 < questions * 9 || figures_off > 0))
 }
 
-/// The user's cluster with the settings of each offered row, and the wishes that `tune` claims for it.
-fn offered_rows(advice: &TuneAdvice, wishes: TuneRequirements) -> Vec<(Scenario, TuneRequirements)> {
-    if advice.fits() {
-        return vec![(Scenario::parse(advice.scenario(), "the answer").expect("tune writes valid scenarios"), wishes)];
-    }
-    let result = json!(advice);
+fn offered_rows(result: &Value) -> impl Iterator<Item = &Value> {
     let list = |key: &str| result[key].as_array().expect("a list").iter();
-    let is_confirmed = |choice: &&Value| {
-        let is_its_row = |row: &&Value| TUNED.iter().all(|name| row[name] == choice[name]);
-        list("candidates").filter(is_its_row).any(|row| !row["detect_p99_below_ms"].is_null())
-    };
-    let with_claim = |choice: &Value| {
-        let settings = TUNED.map(|name| (name.to_owned(), choice[name].as_str().expect("a time").to_owned()));
-        let claimed = match choice["given_up"].as_str() {
-            Some("detection") => TuneRequirements { detect_p99_ms: f64::INFINITY, ..wishes },
-            Some("ejections") => TuneRequirements { false_per_month: f64::INFINITY, ..wishes },
-            _ => TuneRequirements { bytes_per_s: f64::INFINITY, ..wishes },
-        };
-        (at_point(advice.scenario(), "a choice", &settings).expect("tune offers valid settings"), claimed)
-    };
-    list("nearest").filter(is_confirmed).map(with_claim).collect()
+    list("candidates").filter(move |row| {
+        let is_choice = list("nearest").any(|choice| TUNED.iter().all(|name| row[name] == choice[name]));
+        row["is_answer"] == true || (is_choice && !row["detect_p99_below_ms"].is_null())
+    })
+}
+
+impl Tally {
+    fn check(&mut self, row: &Value, scenario: &Scenario, wishes: TuneRequirements, are_ejections_met: bool) {
+        let stated_ms = row["detect_p99_below_ms"].as_f64();
+        let stated_bytes = row["packet_bytes_per_s"].as_f64().expect("every row has traffic");
+        let found = LongRuns::of(scenario, row["detect_slowest_ms"].as_f64().unwrap_or(0.0));
+        let crashes = found.detections_ms.len();
+        let late = found.detections_ms.iter().filter(|ms| **ms > wishes.detect_p99_ms).count();
+        let p99_ms = found.detections_ms[(crashes * 99).div_ceil(100) - 1];
+        let claims = [
+            (stated_ms.is_some_and(|ms| ms <= wishes.detect_p99_ms), late * 100 > crashes),
+            (are_ejections_met, found.ejections_per_month_above > wishes.false_per_month),
+            (stated_bytes <= wishes.bytes_per_s, found.bytes_per_s > wishes.bytes_per_s),
+        ];
+        let wrong = claims.iter().filter(|(is_met, is_missed)| *is_met && *is_missed).count() as u64;
+        let off = u64::from(stated_ms.is_some_and(|ms| ms < p99_ms * 0.8))
+            + u64::from((stated_bytes / found.bytes_per_s - 1.0).abs() > 0.1);
+        println!(
+            "  {}: p99 {p99_ms:.0} ms (stated {:.0}), {late} of {crashes} late; over {:.0} ejections/month{}; \
+             {:.2} kbit/s (stated {:.2})",
+            if wrong + off == 0 { "holds" } else { "DOES NOT HOLD" },
+            stated_ms.unwrap_or(f64::NAN),
+            found.ejections_per_month_above,
+            if are_ejections_met { " (met)" } else { "" },
+            found.bytes_per_s / 125.0,
+            stated_bytes / 125.0,
+        );
+        self.met += claims.iter().filter(|(is_met, _)| *is_met).count() as u64;
+        self.wrongly_met += wrong;
+        self.figures_off += off;
+    }
 }
 
 /// A random question, also in the flags of `tidings-sim tune`.
@@ -85,8 +124,8 @@ fn question(seed: u64) -> (String, TuneQuestion) {
     let (rtt, loss) = (pick(&[0.5, 2.0, 10.0, 40.0]), pick(&[0.0, 0.0, 0.001, 0.005, 0.02, 0.05]));
     let pause = pick(&[0.0, 100.0, 250.0, 400.0, 800.0, 2_000.0]);
     let every = PAUSES_EVERY[seed as usize % PAUSES_EVERY.len()];
-    let (detect, per_hour) = (pick(&[1.0, 2.0, 4.0, 8.0, 20.0]), pick(&[0.0, 1.0, 20.0]));
-    let budget = pick(&[1.0, 3.0, 20.0]);
+    let (detect, per_month) = (pick(&[1.0, 2.0, 4.0, 8.0, 20.0]), pick(&[1.0, 30.0, 730.0, 14_600.0]));
+    let budget = pick(&[2.0, 5.0, 20.0]);
     let (nodes, zones) = (rng.random_range(8..=60), rng.random_range(1..=3));
     let pauses = (pause > 0.0).then(|| format!("{pause}ms/{every}"));
     let mut world = TuneWorld::default();
@@ -95,79 +134,65 @@ fn question(seed: u64) -> (String, TuneQuestion) {
     world.pauses.extend(pauses.as_ref().map(|text| text.parse::<tidings_sim::tune::Pauses>().expect("well formed")));
     let empty = Scenario::parse(TuneWorld::EMPTY, "empty").expect("it is valid");
     let scenario = world.apply(empty, |_| unreachable!("no file is named")).expect("the values are in range");
-    let wishes = TuneRequirements {
-        detect_p99_ms: detect * 1e3,
-        false_per_month: per_hour * 730.0,
-        bytes_per_s: budget * 125.0,
-    };
+    let wishes =
+        TuneRequirements { detect_p99_ms: detect * 1e3, false_per_month: per_month, bytes_per_s: budget * 125.0 };
     let words = format!(
         "--nodes {nodes} --zones {zones} --rtt {rtt}ms --loss {loss}{} --detect-p99 {detect}s \
-         --ejections {per_hour}/hour --budget {budget}kbit/s",
+         --ejections {per_month}/month --budget {budget}kbit/s",
         pauses.map_or_else(String::new, |text| format!(" --pauses {text}"))
     );
     (words, TuneQuestion::new(scenario, wishes))
 }
 
-fn holds(scenario: &Scenario, claimed: &TuneRequirements) -> bool {
-    let measured_s = QUIET_MEMBER_S / scenario.topology.nodes as u64;
-    let mut usual = scenario.clone();
-    usual.timeline.retain(|step| !is_rare(step.get_ref()));
-    let totals = totals(&usual, measured_s);
-    let per_hour = totals.ejections * 3_600.0 / measured_s as f64 + rare_ejections_per_hour(scenario);
-    let bytes_per_s = totals.bytes / measured_s as f64;
-    let detections = claimed.detect_p99_ms.is_finite().then(|| detections_ms(scenario, claimed.detect_p99_ms));
-    let late = detections.iter().flatten().filter(|ms| **ms > claimed.detect_p99_ms).count();
-    let holds = detections.as_ref().is_none_or(|all| all.len() >= CRASHES && late * 100 <= all.len())
-        && per_hour * 730.0 <= claimed.false_per_month
-        && bytes_per_s <= claimed.bytes_per_s;
-    let crashes = detections.map(|all| format!("{late} of {} crashes known too late", all.len()));
-    println!(
-        "  {}: {}, {per_hour:.2} ejections/hour, {:.2} kbit/s",
-        if holds { "holds" } else { "DOES NOT HOLD" },
-        crashes.as_deref().unwrap_or("no claim for crashes"),
-        bytes_per_s / 125.0
-    );
-    holds
+struct LongRuns {
+    /// In ascending order.
+    detections_ms: Vec<f64>,
+    /// The lower limit of the rate, with 95 % confidence.
+    ejections_per_month_above: f64,
+    /// In whole packets.
+    bytes_per_s: f64,
 }
 
-fn is_rare(step: &Step) -> bool {
-    step.every.is_some_and(|every| every.0 > RARE_ABOVE)
+impl LongRuns {
+    /// A crashed host stays down for much longer than `slowest_ms`.
+    fn of(scenario: &Scenario, slowest_ms: f64) -> Self {
+        // The crashes are not in step with the heartbeats or the pauses.
+        let apart_ms = AGE_S * 1_000 / scenario.topology.nodes as u64 + 37;
+        let down_ms = 10_000 + 2 * slowest_ms as u64;
+        let step = format!(
+            "[[timeline]]\nat = '{AGE_S}s'\nevery = '{apart_ms}ms'\ntimes = {CRASHES_PER_RUN}\n\
+             lasts = '{down_ms}ms'\ncrash = 'any 1'\n"
+        );
+        let mut long = scenario.clone();
+        long.lasts = Span::from_millis(AGE_S * 1_000 + CRASHES_PER_RUN * apart_ms + down_ms);
+        let crashes = format!("lasts = '{}ms'\ntopology.nodes = 2\n{step}", long.lasts.0.as_millis());
+        long.timeline.extend(Scenario::parse(&crashes, "crashes").expect("it is valid").timeline);
+        let outcomes = runs(&long, RUNS);
+        let mut detections_ms = Vec::from_iter(outcomes.iter().flat_map(RunOutcome::detections_ms).copied());
+        detections_ms.sort_by(f64::total_cmp);
+        let ejections = total(&outcomes, "ejections") - total(&outcomes, "ejections_at_start");
+        let hours = RUNS as f64 * long.lasts.0.as_secs_f64() / 3_600.0;
+        let per_hour = (count_above(ejections as u64) / hours).max(rare_ejections_per_hour_above(scenario));
+        let bytes =
+            total(&outcomes, "bytes_per_s_mean") + total(&outcomes, "packets_per_s_mean") * PACKET_OVERHEAD_BYTES;
+        Self { detections_ms, ejections_per_month_above: per_hour * HOURS_PER_MONTH, bytes_per_s: bytes / RUNS as f64 }
+    }
 }
 
 /// A question has at most one kind of pauses.
-fn rare_ejections_per_hour(scenario: &Scenario) -> f64 {
+fn rare_ejections_per_hour_above(scenario: &Scenario) -> f64 {
     let mut once = scenario.clone();
     once.lasts = Span::from_secs(15);
-    let Some(step) = once.timeline.iter_mut().find(|step| is_rare(step.get_ref())) else { return 0.0 };
-    let step = step.get_mut();
+    let mut steps = once.timeline.iter_mut().map(|step| step.get_mut());
+    let Some(step) = steps.find(|step| step.every.is_some_and(|every| every.0 > RARE_ABOVE)) else { return 0.0 };
     let every = step.every.take().expect("it is repeated");
     step.at = Span::from_secs(5);
-    let ejections: f64 = runs(&once, RARE_PAUSE_RUNS).iter().map(|outcome| outcome.figures["ejections"]).sum();
-    ejections / RARE_PAUSE_RUNS as f64 * 3_600.0 / every.0.as_secs_f64()
+    let ejections = total(&runs(&once, RARE_PAUSE_RUNS), "ejections");
+    count_above(ejections as u64) / RARE_PAUSE_RUNS as f64 * 3_600.0 / every.0.as_secs_f64()
 }
 
-fn detections_ms(scenario: &Scenario, wished_ms: f64) -> Vec<f64> {
-    // The crashes come so far apart that each is known before the next, and not in step with the heartbeats.
-    let (times, apart_ms) = (scenario.topology.nodes / 4, wished_ms as usize + 1_037);
-    let step = format!("[[timeline]]\nat = \"5s\"\nevery = \"{apart_ms}ms\"\ntimes = {times}\ncrash = \"any 1\"\n");
-    let mut crashes = scenario.clone();
-    crashes.lasts = Span::from_millis((5_000 + times * apart_ms) as u64);
-    crashes.timeline.extend(Scenario::parse(&format!("{}{step}", TuneWorld::EMPTY), "").expect("valid").timeline);
-    runs(&crashes, CRASHES.div_ceil(times) as u64).into_iter().flat_map(|outcome| outcome.detections_ms).collect()
-}
-
-/// Means over the runs.
-struct QuietTotals {
-    ejections: f64,
-    bytes: f64,
-}
-
-fn totals(scenario: &Scenario, seconds: u64) -> QuietTotals {
-    let mut scenario = scenario.clone();
-    scenario.lasts = Span::from_secs(seconds);
-    let outcomes = runs(&scenario, QUIET_RUNS);
-    let mean = |name: &str| outcomes.iter().map(|outcome| outcome.figures[name]).sum::<f64>() / QUIET_RUNS as f64;
-    QuietTotals { ejections: mean("ejections"), bytes: mean("bytes_per_s_mean") * seconds as f64 }
+fn total(outcomes: &[RunOutcome], figure: &str) -> f64 {
+    outcomes.iter().filter_map(|outcome| outcome.figures.get(figure)).sum()
 }
 
 fn runs(scenario: &Scenario, count: u64) -> Vec<RunOutcome> {

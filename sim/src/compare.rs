@@ -12,6 +12,9 @@ pub const RATIO_MIN: f64 = 0.7;
 /// Largest ratio of the simulated to the real median at which the two count as alike.
 pub const RATIO_MAX: f64 = 1.4;
 
+/// Fewer values give no median that is worth comparing.
+const SAMPLES_MIN: usize = 3;
+
 /// The measurements to compare. Each entry has the name of the experiment, the name of the measurement with real
 /// processes, and the name of the same measurement in the simulator.
 const PAIRS: &[(&str, &str, &str)] = &[
@@ -73,8 +76,8 @@ impl MedianComparison {
     /// out.
     ///
     /// # Errors
-    /// If an experiment has two results with the same number of members, if a median is missing or not positive, or if
-    /// nothing can be compared.
+    /// If an experiment has two results with the same number of members or has failed, if a median is missing or
+    /// rests on too few values, or if nothing can be compared.
     pub fn new(real: &[ExperimentResults], simulated: &[ExperimentResults]) -> Result<Self, String> {
         let mut rows = Vec::new();
         for &(experiment, figure, simulated_figure) in PAIRS {
@@ -116,11 +119,19 @@ fn only<'a>(
 }
 
 fn median(found: &ExperimentResults, name: &str) -> Result<f64, String> {
+    let what = format!("{} with {} members by {}", found.experiment, found.members, found.by);
+    if !found.holds {
+        return Err(format!("{what} has failed its own checks; repeat it"));
+    }
     let figure = found.figures.iter().find(|figure| figure.name == name);
+    if let Some(MeasurementSummary { samples, .. }) = figure.filter(|figure| figure.samples < SAMPLES_MIN) {
+        return Err(format!("{what} has {samples} values of {name:?}; repeat it with at least {SAMPLES_MIN}"));
+    }
     let is_sound = |median: &f64| median.is_finite() && *median > 0.0;
-    figure.and_then(|MeasurementSummary { p50, .. }| *p50).filter(is_sound).ok_or_else(|| {
-        format!("{} with {} members by {}: no median of {name:?}", found.experiment, found.members, found.by)
-    })
+    figure
+        .and_then(|MeasurementSummary { p50, .. }| *p50)
+        .filter(is_sound)
+        .ok_or_else(|| format!("{what}: no median of {name:?}"))
 }
 
 impl fmt::Display for MedianComparison {
@@ -184,6 +195,10 @@ mod tests {
             MedianComparison::new(real, simulated).expect_err("it makes no comparison")
         };
         assert!(wrong(&real(Some(1.0)), &[]).contains("no experiment"));
+        let [mut failed] = real(Some(1.0));
+        failed.figures[0].samples = 1;
+        assert!(wrong(&[failed.clone()], &simulated).contains("at least 3"));
+        assert!(wrong(&[ExperimentResults { holds: false, ..failed }], &simulated).contains("failed its own checks"));
         assert!(wrong(&real(None), &simulated).contains("no median"));
         assert!(wrong(&real(Some(0.0)), &simulated).contains("no median"));
         assert!(wrong(&[real(Some(1.0)), real(Some(2.0))].concat(), &simulated).contains("twice"));

@@ -18,14 +18,23 @@ pub struct MetricMeaning {
 /// One line for each measurement: the name without statistic and `_ms`, the title, and the explanation.
 const GLOSSARY: &str = include_str!("glossary.txt");
 
-const STATISTICS: [(&str, &str); 7] = [
-    ("_p50", "median"),
-    ("_p95", "95th percentile"),
-    ("_p99", "99th percentile"),
-    ("_p99.9", "99.9th percentile"),
-    ("_max", "maximum"),
-    ("_min", "minimum"),
-    ("_mean", "mean"),
+/// How the values of a measurement are summed up.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Statistic {
+    /// With 1, the maximum.
+    Quantile(f64),
+    Min,
+    Mean,
+}
+
+const STATISTICS: [(&str, &str, Statistic); 7] = [
+    ("_p50", "median", Statistic::Quantile(0.5)),
+    ("_p95", "95th percentile", Statistic::Quantile(0.95)),
+    ("_p99", "99th percentile", Statistic::Quantile(0.99)),
+    ("_p99.9", "99.9th percentile", Statistic::Quantile(0.999)),
+    ("_max", "maximum", Statistic::Quantile(1.0)),
+    ("_min", "minimum", Statistic::Min),
+    ("_mean", "mean", Statistic::Mean),
 ];
 
 /// The endings of the metrics of each measurement. Any other measurement has one metric, of its own name.
@@ -66,6 +75,19 @@ pub fn metrics() -> impl Iterator<Item = String> {
     })
 }
 
+/// The measurement and the statistic of a metric: `detect_last` and the median for `detect_last_p50_ms`.
+pub(crate) fn split(metric: &str) -> (&str, Option<Statistic>) {
+    let name = metric.trim_end_matches("_ms").trim_end_matches("_s");
+    let split =
+        STATISTICS.iter().find_map(|(suffix, _, statistic)| Some((name.strip_suffix(suffix)?, Some(*statistic))));
+    split.unwrap_or((name, None))
+}
+
+/// Whether a metric says how often something happened in a run.
+pub(crate) fn is_count(metric: &str) -> bool {
+    split(metric) == (metric, None) && !metric.contains("_share")
+}
+
 pub(crate) fn is_metric(name: &str) -> bool {
     FaultFigure::parse(name).is_some() || metrics().any(|known| known == name)
 }
@@ -103,7 +125,8 @@ pub fn meaning(metric: &str) -> Option<MetricMeaning> {
 
 fn listed_meaning(metric: &str) -> Option<MetricMeaning> {
     let name = metric.trim_end_matches("_ms");
-    let split = STATISTICS.iter().find_map(|(suffix, words)| Some((name.strip_suffix(suffix)?, format!(" ({words})"))));
+    let split =
+        STATISTICS.iter().find_map(|(suffix, words, _)| Some((name.strip_suffix(suffix)?, format!(" ({words})"))));
     let (stem, statistic) = split.unwrap_or((name, String::new()));
     let line = GLOSSARY.lines().find_map(|line| line.strip_prefix(stem)?.strip_prefix(" | "))?;
     let (title, explanation) = line.split_once(" | ")?;

@@ -138,6 +138,15 @@ impl KnownHosts {
 }
 
 impl HostSelector {
+    /// False only for a host that numbers and zones rule out.
+    pub(crate) fn may_choose(&self, host: HostIndex, world: &World) -> bool {
+        self.terms.iter().any(|term| match term {
+            HostTerm::Range(first, last) => (*first..=*last).contains(&host),
+            HostTerm::Zone(zone) => world.zone(host) == zone,
+            _ => true,
+        })
+    }
+
     /// The largest number of hosts that can be chosen.
     ///
     /// # Errors

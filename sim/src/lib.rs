@@ -24,6 +24,8 @@
 //! | [`run`] | one run of a scenario, with its failures and metrics |
 //! | [`fuzz`] | random scenarios, and the reduction of failing ones |
 //! | [`agents`] | random histories of clients and operators at agents, checked against a model |
+//! | [`pooled`] | the figures of several runs |
+//! | [`statistics`] | percentiles, intervals and limits |
 //! | [`sweep`] | runs over a grid of settings |
 //! | [`tune`] | the search for the heartbeat interval and the timeout |
 //! | [`oracle`] | comparison with theory and with published measurements |
@@ -55,12 +57,14 @@ mod mechanisms;
 pub mod missing_members;
 pub mod oracle;
 pub mod playground;
+pub mod pooled;
 pub mod process;
 pub mod queue;
 pub mod replay;
 pub mod report;
 pub mod run;
 pub mod scenario;
+pub mod statistics;
 pub mod sweep;
 pub mod text_file;
 pub mod timeline;

@@ -4,6 +4,7 @@
 mod fuzz_command;
 mod help;
 mod huge_pages;
+mod output_files;
 #[cfg(test)]
 mod reference;
 mod tune_command;
@@ -11,7 +12,7 @@ mod tune_command;
 use std::fs;
 use std::io::{self, BufReader, BufWriter, IsTerminal, Write};
 use std::num::NonZero;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
 
@@ -67,8 +68,8 @@ enum SimCommand {
     ///
     /// Example: tidings-sim tune --nodes 200 --zones 3 --rtt 2ms --loss 0.5% --pauses 400ms/100s
     ///
-    /// The answer is confirmed with further seeds. Exit code 0: it meets all wishes. 1: it does not; the output says
-    /// which wish conflicts.
+    /// The answer is confirmed with further seeds. Each wish is met, not met, or not shown. Exit code 0: the answer
+    /// misses no wish. 1: there is no such answer; the output says which wishes conflict.
     Tune(Box<tune_command::TuneArgs>),
     /// Run random scenarios. For each one that fails, write a reduced scenario that reproduces the failure.
     Fuzz(fuzz_command::FuzzArgs),
@@ -105,8 +106,7 @@ struct RunArgs {
     /// Seed of all random choices
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Number of seeds to run, from `--seed` on, on all cores. With several seeds, only failures and mean values are
-    /// printed.
+    /// Number of seeds to run, from `--seed` on, on all cores. The figures are then those of all runs together.
     #[arg(long, default_value_t = 1, value_parser = runs_from(1))]
     seeds: u64,
     /// Number of members, in place of the number in the scenario
@@ -376,6 +376,7 @@ fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailur
         write!(io::stdout(), "{}{}{summary}", summary.answer().trim_start(), summary.metrics())?;
         return Ok(summary.is_acceptable());
     }
+    output_files::check(args.trace.iter().chain(&args.result), [Path::new(name)])?;
     let trace = args.trace.as_ref().map(fs::File::create).transpose()?;
     let timer = PhaseTimer::start();
     let options = RunOptions {
@@ -464,6 +465,7 @@ fn lifeguard_command(args: &LifeguardArgs) -> Result<bool, CommandFailure> {
 }
 
 fn report_command(args: &ReportArgs) -> Result<bool, CommandFailure> {
+    output_files::check([&args.output], args.results.iter().map(PathBuf::as_path))?;
     fs::write(&args.output, page_of_files(&args.results).map_err(CommandFailure::Wrong)?)?;
     writeln!(io::stdout(), "{}", args.output.display())?;
     Ok(true)

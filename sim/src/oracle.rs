@@ -14,8 +14,7 @@ use tidings_core::time::Time;
 
 use crate::foca_node::{FocaNode, FocaSettings, ProbeCounts};
 use crate::link::{Delay, LinkConfig, Network};
-use crate::report::quantile;
-use crate::sweep::mean;
+use crate::statistics::{mean, quantile};
 use crate::units::{Share, Span};
 use crate::world::{HostIndex, HostSoftware, World, WorldConfig};
 

@@ -13,6 +13,7 @@ use std::thread;
 use serde::{Deserialize, Serialize};
 
 use crate::experiment::{Experiment, ExperimentOptions, Measurement, MeasurementLimit};
+use crate::statistics::{quantile, suffice_for};
 
 /// The result of an experiment with one seed.
 #[derive(Clone, PartialEq, Debug)]
@@ -61,7 +62,7 @@ pub struct MeasurementSummary {
     pub samples: usize,
     /// The median. It and the next three values are `None` if they are not finite numbers.
     pub p50: Option<f64>,
-    /// The 99th percentile.
+    /// The 99th percentile. `None` with fewer than 100 values.
     pub p99: Option<f64>,
     /// The largest value.
     pub max: Option<f64>,
@@ -127,7 +128,7 @@ impl Summary {
             unit: None,
             samples: values.len(),
             p50: Some(quantile(&values, 0.5)),
-            p99: Some(quantile(&values, 0.99)),
+            p99: suffice_for(values.len(), 0.99).then(|| quantile(&values, 0.99)),
             max: Some(quantile(&values, 1.0)),
             mean: Some(values.iter().sum::<f64>() / values.len() as f64),
         };
@@ -192,7 +193,8 @@ impl fmt::Display for Summary {
         }
         for (figure, values) in self.figures() {
             let [p50, p99, max] = [0.5, 0.99, 1.0].map(|q| quantile(&values, q));
-            writeln!(f, "  {figure:<24} p50 {p50:>10.2}  p99 {p99:>10.2}  max {max:>10.2}  ({} values)", values.len())?;
+            let p99 = if suffice_for(values.len(), 0.99) { format!("{p99:.2}") } else { "-".to_owned() };
+            writeln!(f, "  {figure:<24} p50 {p50:>10.2}  p99 {p99:>10}  max {max:>10.2}  ({} values)", values.len())?;
         }
         for (target, value) in self.missed() {
             let MeasurementLimit { figure, quantile, at_most } = target;
@@ -209,12 +211,6 @@ impl fmt::Display for Summary {
         let mark = if self.is_pass() { "pass" } else { "FAIL" };
         write!(f, "{mark} {name}: {} of {} seeds held", self.outcomes.len() - failed, self.outcomes.len())
     }
-}
-
-/// The `q` quantile by nearest rank: the smallest value of `sorted` such that a share `q` of all values is not larger.
-pub(crate) fn quantile(sorted: &[f64], q: f64) -> f64 {
-    let rank = (sorted.len() as f64 * q).ceil() as usize;
-    sorted[rank.clamp(1, sorted.len()) - 1]
 }
 
 fn run_once(
@@ -288,12 +284,5 @@ mod tests {
         };
         let outcome = run_seed(&fickle, &ExperimentOptions::default(), 1, None);
         assert!(outcome.result.expect_err("the second run gave another value").contains("two runs differ"));
-    }
-
-    #[test]
-    fn a_quantile_is_a_value_that_occurred() {
-        let values: Vec<f64> = (1..=100).map(f64::from).collect();
-        assert_eq!([0.0, 0.5, 0.99, 1.0].map(|q| quantile(&values, q)), [1.0, 50.0, 99.0, 100.0]);
-        assert_eq!(quantile(&[3.0], 0.5), 3.0);
     }
 }

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use indicatif::{ParallelProgressIterator, ProgressBar, ProgressStyle};
 use rayon::prelude::*;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tidings_core::{grammar, settings};
 
 use crate::fault_figures::{FaultFigure, FaultNumber};
-use crate::glossary::with_unit;
-use crate::run::{RunOptions, RunOutcome, run};
+use crate::pooled::{PooledFigure, pool};
+use crate::run::{RunOptions, RunOutcome, run, story};
 use crate::scenario::settings::DERIVING;
 use crate::scenario::{Scenario, ScenarioError, document};
 
@@ -25,6 +25,7 @@ const TOP_LEVEL: &[&str] = &["mode", "lasts", "known_to_fail"];
 /// The metrics that the table shows, if they were measured. CSV and JSON contain all metrics.
 pub const SHOWN: &[&str] = &[
     "ejections_per_hour",
+    "ejections_at_start",
     "detect_first_p50_ms",
     "detect_first_p99_ms",
     "detect_last_p50_ms",
@@ -50,25 +51,27 @@ pub struct Axis {
     pub values: Vec<String>,
 }
 
-/// A mean over seeds, with its confidence interval.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize)]
-pub struct Mean {
-    /// The mean over all seeds that gave a value.
-    pub mean: f64,
-    /// Half the width of its 95 % confidence interval; 0 for a single seed.
-    pub ci95: f64,
-    /// Number of seeds that gave a value.
-    pub seeds: usize,
-}
-
 /// The results for one combination of settings.
-#[derive(Clone, PartialEq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SweepResult {
+    /// The version of the format. Releases before 0.2.0 wrote none, and neither the next three fields.
+    #[serde(default)]
+    pub(crate) format: u32,
+    /// The name of the scenario, or of its file.
+    #[serde(default)]
+    pub(crate) scenario: String,
+    /// The first steps of its timeline, each in a few words.
+    #[serde(default)]
+    pub(crate) steps: Vec<String>,
+    /// The first and the last seed.
+    #[serde(default)]
+    pub(crate) seeds: Option<(u64, u64)>,
     /// The settings and their values, in the order of the axes.
     pub point: Vec<(String, String)>,
     /// The metrics by name.
-    pub figures: BTreeMap<String, Mean>,
+    pub figures: BTreeMap<String, PooledFigure>,
     /// The seeds that failed, each with its first failure.
+    #[serde(default)]
     pub failures: Vec<(u64, String)>,
 }
 
@@ -117,6 +120,11 @@ pub fn at_point(text: &str, origin: &str, point: &[(String, String)]) -> Result<
 /// A combination of settings as the command line gives it, such as `probe_interval=1s, topology.nodes=20`.
 pub fn in_words(point: &[(String, String)]) -> String {
     point.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
+}
+
+/// Whether a name of `--set` or `--grid` is not a setting of the protocol.
+pub(crate) fn is_field_of_scenario(name: &str) -> bool {
+    path(name).is_ok_and(|path| !path.starts_with("tuning."))
 }
 
 /// The path of a setting in a scenario file, such as `tuning.probe_interval`.
@@ -170,17 +178,10 @@ pub fn sweep(
     let jobs: Vec<(usize, u64)> =
         (0..points.len()).flat_map(|point| (0..seeds).map(move |index| (point, from.wrapping_add(index)))).collect();
     let bar = progress(jobs.len() as u64, shows);
-    let outcomes: Vec<(usize, RunOutcome)> = jobs
-        .into_par_iter()
-        .progress_with(bar)
-        .map(|(point, seed)| (point, run(&scenarios[point], seed, RunOptions::default())))
-        .collect();
-    let rows = points.into_iter().enumerate().map(|(index, point)| {
-        let of_point: Vec<&RunOutcome> =
-            outcomes.iter().filter(|(at, _)| *at == index).map(|(_, outcome)| outcome).collect();
-        row(point, &of_point)
-    });
-    Ok(rows.collect())
+    let run = |(point, seed): (usize, u64)| run(&scenarios[point], seed, RunOptions::default());
+    let outcomes: Vec<RunOutcome> = jobs.into_par_iter().progress_with(bar).map(run).collect();
+    let rows = points.into_iter().zip(&scenarios).zip(outcomes.chunks(seeds.max(1) as usize));
+    Ok(rows.map(|((point, scenario), outcomes)| SweepResult::new(origin, scenario, point, outcomes)).collect())
 }
 
 /// A progress bar for `len` runs on standard error, or a hidden one if `shows` is false.
@@ -190,33 +191,6 @@ pub fn progress(len: u64, shows: bool) -> ProgressBar {
     }
     let style = ProgressStyle::with_template("{bar:40} {pos}/{len} runs, {elapsed} so far, {eta} to go");
     ProgressBar::new(len).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
-}
-
-fn row(point: Vec<(String, String)>, outcomes: &[&RunOutcome]) -> SweepResult {
-    let names: BTreeSet<&String> = outcomes.iter().flat_map(|outcome| outcome.figures.keys()).collect();
-    let figures = names.into_iter().map(|name| {
-        let values: Vec<f64> = outcomes.iter().filter_map(|outcome| outcome.figures.get(name).copied()).collect();
-        (name.clone(), mean(&values))
-    });
-    let failures = outcomes.iter().filter_map(|outcome| Some((outcome.seed, outcome.failures.first()?.clone())));
-    SweepResult { figures: figures.collect(), failures: failures.collect(), point }
-}
-
-/// The mean of `values` with its 95 % confidence interval, by Student's t.
-pub fn mean(values: &[f64]) -> Mean {
-    let count = values.len();
-    let mean = values.iter().sum::<f64>() / count.max(1) as f64;
-    if count < 2 {
-        return Mean { mean, ci95: 0.0, seeds: count };
-    }
-    let variance = values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / (count - 1) as f64;
-    Mean { mean, ci95: t95(count - 1) * (variance / count as f64).sqrt(), seeds: count }
-}
-
-/// The 97.5 % quantile of Student's t distribution with `freedom` degrees of freedom, accurate to about 1 %.
-fn t95(freedom: usize) -> f64 {
-    const SMALL: [f64; 10] = [12.71, 4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23];
-    SMALL.get(freedom - 1).copied().unwrap_or_else(|| 1.96 + 2.5 / freedom as f64)
 }
 
 /// The rows as a text table. A second table has the figures of each fault.
@@ -234,16 +208,19 @@ pub fn table(rows: &[SweepResult]) -> String {
             .collect::<Vec<_>>(),
     ];
     for row in rows {
-        let figure = |name: &&str| match row.figures.get(*name) {
-            Some(Mean { mean, seeds: 1, .. }) => format!("{mean:.1} ±-"),
-            Some(Mean { mean, ci95, .. }) => format!("{mean:.1} ±{ci95:.1}"),
-            None => "-".to_owned(),
+        let figure = |name: &&str| {
+            row.figures.get(*name).map_or_else(|| "-".to_owned(), |figure| figure.text(|value| number(name, value)))
         };
         let cells = row.point.iter().map(|(_, value)| value.clone()).chain(shown.iter().map(figure));
         lines.push(cells.chain([row.failures.len().to_string()]).collect());
     }
     let faults = fault_table(rows);
     if faults.is_empty() { aligned(&lines) } else { format!("{}\n{}", aligned(&lines), aligned(&faults)) }
+}
+
+/// A small rate must not look like zero.
+fn number(name: &str, value: f64) -> String {
+    if value > 0.0 && value < 1.0 && !name.ends_with("_ms") { format!("{value:.3}") } else { format!("{value:.1}") }
 }
 
 /// The heads of the columns, and a line for each fault and combination. Empty if no fault has figures.
@@ -266,13 +243,30 @@ pub(crate) fn fault_table(rows: &[SweepResult]) -> Vec<Vec<String>> {
 }
 
 impl SweepResult {
-    /// A mean with its unit and its interval. It says so if only some of the seeds have the figure.
+    pub(crate) const FORMAT: u32 = 2;
+
+    fn new(name: &str, scenario: &Scenario, point: Vec<(String, String)>, outcomes: &[RunOutcome]) -> Self {
+        let steps = scenario.timeline.iter().take(story::TOLD_STEPS).map(|step| story::fault_name(step.get_ref()));
+        let failures = outcomes.iter().filter_map(|outcome| Some((outcome.seed, outcome.failures.first()?.clone())));
+        Self {
+            format: Self::FORMAT,
+            scenario: name.to_owned(),
+            steps: steps.collect(),
+            seeds: outcomes.first().zip(outcomes.last()).map(|(first, last)| (first.seed, last.seed)),
+            point,
+            figures: pool(&Vec::from_iter(outcomes)),
+            failures: failures.collect(),
+        }
+    }
+
+    /// The number of runs.
+    pub(crate) fn runs(&self) -> usize {
+        self.figures.values().map(|figure| figure.seeds).fold(self.failures.len(), usize::max)
+    }
+
+    /// A figure with its unit, and with what it leaves open.
     pub(crate) fn cell(&self, name: &str) -> String {
-        let Some(Mean { mean, ci95, seeds }) = self.figures.get(name).copied() else { return "-".to_owned() };
-        let all = self.figures.values().map(|mean| mean.seeds).max().unwrap_or(seeds);
-        let interval = if seeds > 1 { format!(" ± {}", with_unit(name, ci95)) } else { String::new() };
-        let basis = if seeds < all { format!(" ({seeds} of {all} seeds)") } else { String::new() };
-        format!("{}{interval}{basis}", with_unit(name, mean))
+        self.figures.get(name).map_or_else(|| "-".to_owned(), |figure| figure.text_with_unit(name, self.runs()))
     }
 }
 
@@ -288,8 +282,17 @@ fn aligned(lines: &[Vec<String>]) -> String {
     lines.iter().map(line).collect()
 }
 
-/// Writes the rows as CSV: one column for each axis, and two for each metric (the mean, and half the width of its 95 %
-/// interval).
+/// The columns of CSV for each metric, by what they add to its name. The last two exist only if a row has a value.
+const CSV_COLUMNS: [(&str, CsvCell); 4] = [
+    ("", PooledFigure::value),
+    ("_ci95", |figure| figure.ci95),
+    ("_below", |figure| figure.below),
+    ("_unnoticed", |figure| figure.unnoticed.map(|count| count as f64)),
+];
+
+type CsvCell = fn(&PooledFigure) -> Option<f64>;
+
+/// Writes the rows as CSV: one column for each axis, then those of the metrics, and the number of failed runs.
 ///
 /// # Errors
 /// If writing fails.
@@ -298,16 +301,15 @@ pub fn csv(rows: &[SweepResult], sink: impl std::io::Write) -> Result<(), csv::E
     let names: BTreeSet<&String> = rows.iter().flat_map(|row| row.figures.keys()).collect();
     let axes = rows.first().map(|row| row.point.iter().map(|(name, _)| name.clone()).collect()).unwrap_or_default();
     let mut head: Vec<String> = axes;
-    head.extend(names.iter().flat_map(|name| [(*name).clone(), format!("{name}_ci95")]));
+    let mut columns: Vec<_> = names.iter().flat_map(|name| CSV_COLUMNS.map(|column| (*name, column))).collect();
+    let cell = |row: &SweepResult, (name, (_, of)): &(&String, (&str, CsvCell))| of(row.figures.get(*name)?);
+    columns.retain(|column| matches!(column.1.0, "" | "_ci95") || rows.iter().any(|row| cell(row, column).is_some()));
+    head.extend(columns.iter().map(|(name, (ending, _))| format!("{name}{ending}")));
     head.push("failed".to_owned());
     writer.write_record(&head)?;
     for row in rows {
         let mut cells: Vec<String> = row.point.iter().map(|(_, value)| value.clone()).collect();
-        for name in &names {
-            let mean = row.figures.get(*name);
-            cells.push(mean.map(|mean| mean.mean.to_string()).unwrap_or_default());
-            cells.push(mean.map(|mean| mean.ci95.to_string()).unwrap_or_default());
-        }
+        cells.extend(columns.iter().map(|column| cell(row, column).map(|value| value.to_string()).unwrap_or_default()));
         cells.push(row.failures.len().to_string());
         writer.write_record(&cells)?;
     }
@@ -359,12 +361,5 @@ mod tests {
         let mut bytes = Vec::new();
         csv(&rows, &mut bytes).expect("a vector takes all");
         assert!(String::from_utf8_lossy(&bytes).starts_with("topology.nodes,"));
-    }
-
-    #[test]
-    fn the_interval_of_a_known_sample_is_known() {
-        let mean = mean(&[1.0, 2.0, 3.0, 4.0, 5.0]);
-        assert_eq!(mean.mean, 3.0);
-        assert!((mean.ci95 - 2.78 * (2.5_f64 / 5.0).sqrt()).abs() < 1e-9);
     }
 }

@@ -13,7 +13,7 @@ use tidings_sim::tune::{self, EjectionRate, Pauses, TuneQuestion, TuneRequiremen
 use tidings_sim::units::{Rate, Share, Span};
 use tidings_sim::{html, library, text_file};
 
-use crate::{CommandFailure, warn_of_settings};
+use crate::{CommandFailure, output_files, warn_of_settings};
 
 const WORLD: &str = "Your cluster";
 const WISHES: &str = "Your wishes";
@@ -60,7 +60,7 @@ pub(crate) struct TuneArgs {
     /// The same as --ejections N/month
     #[arg(long, value_name = "N", value_parser = per_month, conflicts_with = "ejections", help_heading = WISHES)]
     false_per_month: Option<EjectionRate>,
-    /// Maximum mean traffic that each member may send
+    /// Maximum mean traffic that each member may send, in whole packets with their headers
     #[arg(long, default_value = "20kbit/s", value_name = "RATE", help_heading = WISHES)]
     budget: Rate,
     /// Which wishes to keep if they conflict, the most important first, such as detection,ejections,traffic
@@ -85,7 +85,7 @@ pub(crate) struct TuneArgs {
     #[arg(long, default_value_t = TuneQuestion::CANDIDATES, help_heading = SEARCH)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..))]
     candidates: u16,
-    /// Number of runs that confirm the ejections and the traffic of the answer. More runs prove a lower rate.
+    /// How thoroughly the ejections and the traffic of the answer are confirmed. Twice as many prove half the rate.
     #[arg(long, default_value_t = TuneQuestion::SEEDS, help_heading = SEARCH)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..))]
     seeds: u16,
@@ -136,7 +136,7 @@ pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     question.crashes_per_month = args.crashes.per_month();
     question.partition_p95 = args.partition_p95;
     question.has_neighbours = args.out.is_some() || args.html.is_some();
-    args.out.iter().chain(&args.html).try_for_each(|path| check_writable(path))?;
+    output_files::check(args.out.iter().chain(&args.html), args.scenario.iter().map(Path::new))?;
     #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]
     let begin = Instant::now();
     let is_over = || begin.elapsed() >= args.time_max.0;
@@ -149,12 +149,4 @@ pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     }
     write!(io::stdout(), "{advice}")?;
     Ok(advice.fits())
-}
-
-/// Finds a path that cannot be written before the search, and not after it. Changes no file.
-fn check_writable(path: &Path) -> io::Result<()> {
-    let is_new = path.symlink_metadata().is_err();
-    let opened = fs::OpenOptions::new().create(true).append(true).open(path);
-    opened.map_err(|error| io::Error::other(format!("{} cannot be written: {error}", path.display())))?;
-    if is_new { fs::remove_file(path) } else { Ok(()) }
 }

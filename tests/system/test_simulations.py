@@ -54,6 +54,11 @@ def test_the_usual_settings_of_tune_are_safe():
     run("cargo", "test-sim", "--locked", "--lib", "--", "--ignored", "the_usual_settings_are_safe")
 
 
+@step("tune-holds")
+def test_the_limit_by_forced_losses_agrees_with_brute_force():
+    run("cargo", "test-sim", "--locked", "--lib", "--", "--ignored", "--nocapture", "a_weakened_detector")
+
+
 @pytest.fixture(scope="module")
 def debug_simulator():
     return builds.program("sim", "tidings-sim", "tidings-sim")

@@ -3,19 +3,16 @@
 
 mod result_file;
 mod runs;
+mod sweep_section;
 mod timeline;
 mod trade_off;
 mod unversioned_tune;
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use serde::Deserialize;
-
 use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::glossary::meaning;
-use crate::sweep::{Mean, SHOWN, SweepResult, fault_table, in_words};
 use crate::tune::TuneAdvice;
 use result_file::ResultText;
 use runs::RunComparison;
@@ -23,32 +20,6 @@ use runs::RunComparison;
 pub use result_file::ResultFile;
 pub use runs::RunResult;
 pub use unversioned_tune::{TuneFile, TuneRow};
-
-/// The part of a sweep's row that the HTML page shows.
-#[derive(Debug, Deserialize)]
-pub struct SweepRow {
-    point: Vec<(String, String)>,
-    figures: BTreeMap<String, MeanResult>,
-    #[serde(default)]
-    failures: Vec<(u64, String)>,
-}
-
-/// A mean over seeds, and half the width of its 95 % confidence interval.
-#[derive(Clone, Copy, Debug, Deserialize)]
-pub struct MeanResult {
-    mean: f64,
-    ci95: f64,
-    #[serde(default)]
-    seeds: usize,
-}
-
-impl SweepRow {
-    fn as_result(&self) -> SweepResult {
-        let mean = |&MeanResult { mean, ci95, seeds }: &MeanResult| Mean { mean, ci95, seeds };
-        let figures = self.figures.iter().map(|(name, figure)| (name.clone(), mean(figure))).collect();
-        SweepResult { point: self.point.clone(), figures, failures: self.failures.clone() }
-    }
-}
 
 /// Width of the charts, in CSS pixels. The next constant is their left margin.
 const WIDTH: f64 = 960.0;
@@ -90,7 +61,7 @@ fn sections(results: &[(String, ResultFile)]) -> String {
     for (name, result) in results {
         match result {
             ResultFile::Run(run) => runs.push((name.as_str(), &**run)),
-            ResultFile::Sweep(rows) => body += &sweep_section(name, rows),
+            ResultFile::Sweep(rows) => body += &sweep_section::section(name, rows),
             ResultFile::Tune(file) => body += &tune_section(name, file),
         }
     }
@@ -144,39 +115,6 @@ fn round_marks(most: f64) -> impl Iterator<Item = (f64, String)> {
 fn nice_step(least: f64) -> f64 {
     let unit = 10f64.powf(least.log10().floor());
     [1.0, 2.0, 5.0, 10.0].into_iter().map(|digit| digit * unit).find(|step| *step >= least).unwrap_or(unit)
-}
-
-fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
-    let shown: Vec<&str> =
-        SHOWN.iter().copied().filter(|name| rows.iter().any(|row| row.figures.contains_key(*name))).collect();
-    let mut text = format!("<section tabindex=\"0\"><h2>{}</h2>\n", escape(name));
-    let results: Vec<SweepResult> = rows.iter().map(SweepRow::as_result).collect();
-    if let Some((heads, lines)) = fault_table(&results).split_first() {
-        text += &format!("<h3>Each fault</h3>{}{}", table(heads, lines), fault_legend());
-    }
-    let plots = [
-        ("fault1_noticed_last_ms", "bytes_per_s_mean"),
-        ("ejections_per_hour", "detect_last_p50_ms"),
-        ("detect_first_p99_ms", "bytes_per_s_mean"),
-        ("arrival_p99_ms", "bytes_per_s_mean"),
-        ("false_downs_per_node_hour", "detect_first_p99_ms"),
-    ];
-    for (vertical, horizontal) in plots {
-        text += &scatter(rows, horizontal, vertical);
-    }
-    let axes: String = rows
-        .first()
-        .map(|row| row.point.iter().map(|(axis, _)| format!("<th>{}</th>", escape(axis))).collect())
-        .unwrap_or_default();
-    let heads: String = shown.iter().map(|name| format!("<th>{}</th>", title(name))).collect();
-    text += &format!("<table><tr>{axes}<th>Failed runs</th>{heads}</tr>");
-    for row in &results {
-        let point: String = row.point.iter().map(|(_, value)| format!("<td>{}</td>", escape(value))).collect();
-        let cell = |name: &&str| format!("<td>{}</td>", row.cell(name));
-        let cells: String = shown.iter().map(cell).collect();
-        text += &format!("<tr>{point}<td>{}</td>{cells}</tr>", row.failures.len());
-    }
-    text + "</table></section>\n"
 }
 
 fn tune_section(name: &str, file: &TuneFile) -> String {
@@ -269,69 +207,6 @@ fn axes(
     }
 }
 
-/// A chart of a sweep, with one metric on each axis. Lower and further left is better.
-fn scatter(rows: &[SweepRow], horizontal: &str, vertical: &str) -> String {
-    let points: Vec<(&SweepRow, MeanResult, MeanResult)> =
-        rows.iter().filter_map(|row| Some((row, *row.figures.get(horizontal)?, *row.figures.get(vertical)?))).collect();
-    let most = |of: fn(&(&SweepRow, MeanResult, MeanResult)) -> f64| points.iter().map(of).fold(0.0, f64::max);
-    let wide = most(|p| p.1.mean) * 1.08;
-    let high = most(|p| p.2.mean + p.2.ci95) * 1.08;
-    if points.len() < 2 || wide <= 0.0 || high <= 0.0 {
-        return String::new();
-    }
-    let left = LEFT + 20.0;
-    let bottom = 300.0;
-    let x = |value: f64| left + value / wide * (WIDTH - left - 20.0);
-    let y = |value: f64| bottom - value / high * (bottom - 16.0);
-    let mut svg = format!("<svg viewBox=\"0 0 {WIDTH} 340\" role=\"img\" aria-label=\"{vertical} by {horizontal}\">\n");
-    axes(&mut svg, (left, bottom), (wide, high), (&x, &y));
-    let mut labels = PointLabels::default();
-    for (row, across, up) in &points {
-        let (at_x, at_y) = (x(across.mean), y(up.mean));
-        let name = escape(&in_words(&row.point));
-        let low = y((up.mean - up.ci95).max(0.0));
-        let top = y(up.mean + up.ci95);
-        let _ = writeln!(
-            svg,
-            "<line class=\"bar\" x1=\"{at_x:.1}\" y1=\"{low:.1}\" x2=\"{at_x:.1}\" y2=\"{top:.1}\"/><circle \
-             class=\"dot\" cx=\"{at_x:.1}\" cy=\"{at_y:.1}\" r=\"4\"><title>{name}</title></circle>"
-        );
-        labels.draw(&mut svg, row, (at_x, at_y));
-    }
-    let right = WIDTH - 20.0;
-    let below = bottom + 34.0;
-    let across = title(horizontal);
-    let _ = writeln!(svg, "<text x=\"{right}\" y=\"{below}\" text-anchor=\"end\">{across}, {horizontal}</text>");
-    let settings = escape(&points[0].0.point.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", "));
-    let _ = writeln!(svg, "<text x=\"{left}\" y=\"{below}\">At each point: {settings}</text>");
-    format!("<h3>{} <code>{vertical}</code></h3>{}\n{svg}</svg>\n", title(vertical), explanation(vertical))
-}
-
-/// The labels of the points in a chart, each by its left end, its right end and its base line.
-#[derive(Default)]
-struct PointLabels(Vec<(f64, f64, f64)>);
-
-impl PointLabels {
-    const LETTER_WIDE: f64 = 6.5;
-    const LINE_HIGH: f64 = 12.0;
-
-    /// Writes the values of a row beside its point, where no other label is. If there is no such place, only the
-    /// tooltip of the point has them.
-    fn draw(&mut self, svg: &mut String, row: &SweepRow, (x, y): (f64, f64)) {
-        let text = row.point.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(", ");
-        let wide = text.chars().count() as f64 * Self::LETTER_WIDE;
-        let mut places = [y - 5.0, y + 11.0].into_iter().flat_map(|y| [(x + 7.0, y), (x - 7.0 - wide, y)]);
-        let is_free = |&(x, y): &(f64, f64)| {
-            let covers =
-                |&(from, to, base): &(f64, f64, f64)| x < to && from < x + wide && (y - base).abs() < Self::LINE_HIGH;
-            x >= LEFT && x + wide <= WIDTH && !self.0.iter().any(covers)
-        };
-        let Some((x, y)) = places.find(is_free) else { return };
-        self.0.push((x, x + wide, y));
-        let _ = writeln!(svg, "<text x=\"{x:.1}\" y=\"{y:.1}\">{}</text>", escape(&text));
-    }
-}
-
 fn number(value: f64) -> String {
     match value.abs() {
         0.0 => "0".to_owned(),
@@ -388,13 +263,15 @@ mod tests {
     }
 
     #[test]
-    fn a_sweep_becomes_plots_and_a_table() {
-        let json = r#"[{"point":[["nodes","5"]],"figures":{"detect_first_p99_ms":{"mean":9.0,"ci95":1.0,"seeds":3},
+    fn an_old_sweep_keeps_its_means_and_its_failed_settings_are_marked() {
+        let json = r#"[{"point":[["nodes","5"]],"figures":{"detect_last_p99_ms":{"mean":9.0,"ci95":1.0,"seeds":3},
             "bytes_per_s_mean":{"mean":200.0,"ci95":2.0,"seeds":3}},"failures":[]},
-            {"point":[["nodes","9"]],"figures":{"detect_first_p99_ms":{"mean":4.0,"ci95":1.0,"seeds":3},
-            "bytes_per_s_mean":{"mean":300.0,"ci95":2.0,"seeds":3}},"failures":[]}]"#;
+            {"point":[["nodes","9"]],"figures":{"detect_last_p99_ms":{"mean":4.0,"ci95":1.0,"seeds":3},
+            "bytes_per_s_mean":{"mean":300.0,"ci95":2.0,"seeds":3}},"failures":[[2,"too <late>"]]}]"#;
         let result: ResultFile = serde_json::from_str(json).expect("well formed");
         let page = page(&[("grid".to_owned(), result)]);
-        assert!(page.contains("nodes=9") && page.contains("<circle"));
+        assert!(page.contains("maxima are means over the runs") && page.contains("9 ms ±1 ms"), "{page}");
+        assert!(page.contains("nodes=9: 1 of 3 runs failed. Seed 2: too &lt;late&gt;") && page.contains(">9, failed<"));
+        assert_eq!((page.matches("<circle").count(), page.matches("class=\"failed\"").count()), (1, 1));
     }
 }

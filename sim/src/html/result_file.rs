@@ -8,7 +8,8 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
-use super::{RunResult, SweepRow, TuneFile};
+use super::{RunResult, TuneFile};
+use crate::sweep::SweepResult;
 use crate::text_file::{self, RESULT_MIB_MAX, TEXT_MIB_MAX};
 use crate::tune::TuneAdvice;
 
@@ -22,7 +23,7 @@ pub enum ResultFile {
     /// One run, written by `run --result`.
     Run(Box<RunResult>),
     /// A sweep, written by `sweep --format json`.
-    Sweep(Vec<SweepRow>),
+    Sweep(Vec<SweepResult>),
     /// A search for settings, written by `tune --out`.
     Tune(TuneFile),
 }
@@ -72,13 +73,22 @@ impl<'a> ResultText<'a> {
     pub(super) fn results(&self) -> Result<(String, ResultFile), String> {
         let results = match self.writer {
             ResultWriter::Run => ResultFile::Run(self.parse()?),
-            ResultWriter::Sweep => ResultFile::Sweep(self.parse()?),
+            ResultWriter::Sweep => ResultFile::Sweep(self.sweep()?),
             ResultWriter::Tune => {
                 let file = TuneFile::from_json(self.tune_tree()?);
                 ResultFile::Tune(file.map_err(|error| self.no_result(&error))?)
             }
         };
         Ok((self.path.with_extension("").display().to_string(), results))
+    }
+
+    fn sweep(&self) -> Result<Vec<SweepResult>, String> {
+        let rows: Vec<SweepResult> = self.parse()?;
+        let Some(format) = rows.iter().map(|row| row.format).find(|format| *format > SweepResult::FORMAT) else {
+            return Ok(rows);
+        };
+        Err(self
+            .error(format!("the file has format {format}, and this build reads {}; upgrade it", SweepResult::FORMAT)))
     }
 
     /// A result of `tune` has a few hundred rows at most, and older ones are upgraded as a tree.

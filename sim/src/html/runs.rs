@@ -11,6 +11,7 @@ use crate::fault_figures::{FaultFigure, FaultNumber, MEASURED_STEPS_MAX};
 use crate::glossary::{unlisted_members, with_unit};
 use crate::run::{RunFrames, RunOutcome, story};
 use crate::scenario::{Scenario, about, first_sentence};
+use crate::sweep::{in_words, is_field_of_scenario};
 
 /// The contents of the file that `run --result` writes.
 #[derive(Debug, Serialize, Deserialize)]
@@ -70,7 +71,7 @@ impl RunResult {
         let [crashes, noticed, faulty, ejections] = ["losses", "losses_noticed_by_all", "downs_anomalous", "ejections"]
             .map(|name| self.figures.get(name).copied().unwrap_or_default());
         match metric {
-            "detect_last_max_ms" if noticed < crashes => {
+            _ if metric.starts_with("detect_last") && noticed < crashes => {
                 format!("<small>only {noticed} of {crashes} crashes became known to all</small>")
             }
             "false_downs" if ejections > 0.0 => {
@@ -139,19 +140,28 @@ impl RunComparison<'_> {
             let first = first_sentence(about);
             format!("<h2>{}{}</h2><p>{}</p>", escape(prefix), escape(first), escape(&about[first.len()..]))
         };
+        // A description may name what the command line has changed, such as the number of members.
+        let is_changed = |run: &RunResult| run.changed.iter().any(|(name, _)| is_field_of_scenario(name));
         let about = &self.0[0].1.about;
-        if !about.is_empty() && self.0.iter().all(|(_, run)| run.about == *about) {
+        if !about.is_empty() && self.0.iter().all(|(_, run)| run.about == *about && !is_changed(run)) {
             return describe("", about);
         }
-        each(&self.0, |(name, run)| describe(&format!("{name}: "), &run.about))
+        each(&self.0, |(name, run)| match is_changed(run) {
+            true => {
+                let heading = escape(&format!("{name}, with {}", in_words(&run.changed)));
+                format!("<h2>{heading}</h2><p><small>Without these changes: {}</small></p>", escape(&run.about))
+            }
+            false => describe(&format!("{name}: "), &run.about),
+        })
     }
 
-    /// Speed, false alarms and traffic: settings trade these three against each other. Healing follows the speed.
+    /// Speed, false alarms and traffic: settings trade these three against each other. Healing and lost calls follow.
     fn cards(&self) -> String {
         let is_measured = |metric: &&str| self.0.iter().any(|(_, run)| run.figures.get(*metric) > Some(&0.0));
         let reaction = REACTIONS.into_iter().find(is_measured).unwrap_or("heal_ms");
         let healing = Some("heal_ms").filter(|metric| *metric != reaction && is_measured(metric));
-        let metrics = [reaction].into_iter().chain(healing).chain(["false_downs", "bytes_per_s_mean"]);
+        let lost = Some("calls_lost_share").filter(is_measured);
+        let metrics = [reaction].into_iter().chain(healing).chain(lost).chain(["false_downs", "bytes_per_s_mean"]);
         let cards = each(metrics, |metric| self.card(metric));
         format!("<div class=\"cards\">{cards}</div>")
     }

@@ -19,8 +19,8 @@ const RULED_ROW_MIN: f64 = 5.0;
 /// Space between the rows of two zones.
 const ZONE_GAP: f64 = 5.0;
 
-/// Maximum number of columns. If there are more frames, a column shows the worst of several.
-const COLUMNS_MAX: usize = 240;
+/// The number of columns. Each shows the worst of the frames that hold during its time.
+const COLUMNS: usize = 500;
 
 /// A kind of fault that happens more often has marks in its lane only, and no lines across the rows.
 const LINED_ACTS_MAX: usize = 5;
@@ -132,12 +132,16 @@ impl TimelineChart<'_> {
     /// Draws the times at which not all others count the host as present. They are a pixel high at least, so that one
     /// member among thousands shows.
     fn draw_row(&mut self, host: usize, y: f64) {
-        let film = self.film;
-        let stride = film.at_s.len().div_ceil(COLUMNS_MAX);
-        let columns = film.at_s.iter().step_by(stride).zip(film.believed.chunks(stride)).map(|(at_s, frames)| {
-            let worst = frames.iter().map(|hosts| hosts.get(host).copied().unwrap_or(-1)).min();
-            (self.x(*at_s), class(worst.unwrap_or(-1)))
-        });
+        let mut worst = [i8::MAX; COLUMNS];
+        let column = |at_s: f64| self.x(at_s) / 100.0 * COLUMNS as f64;
+        let ends = self.film.at_s.iter().skip(1).chain([&self.last]);
+        for ((from, to), hosts) in self.film.at_s.iter().zip(ends).zip(&self.film.believed) {
+            let first = (column(*from) as usize).min(COLUMNS - 1);
+            for cell in &mut worst[first..(column(*to).ceil() as usize).clamp(first + 1, COLUMNS)] {
+                *cell = hosts.get(host).copied().unwrap_or(-1).min(*cell);
+            }
+        }
+        let columns = worst.iter().zip(0..).map(|(worst, at)| (f64::from(at) / COLUMNS as f64 * 100.0, class(*worst)));
         let mut changes: Vec<(f64, &str)> = columns.collect();
         changes.dedup_by_key(|(_, class)| *class);
         for (index, &(from, class)) in changes.iter().enumerate().filter(|(_, (_, class))| *class != PRESENT) {
@@ -218,7 +222,12 @@ mod tests {
 
     /// A run of one minute with six hosts. Hosts 0 and 3 are cut off.
     fn film(acts: Vec<Act>) -> RunFrames {
-        RunFrames { at_s: vec![0.7161, 60.7161], believed: vec![vec![0, 100, 100, 0, 100, 100]; 2], acts }
+        RunFrames {
+            at_s: vec![0.7161, 60.7161],
+            believed: vec![vec![0, 100, 100, 0, 100, 100]; 2],
+            acts,
+            ..RunFrames::default()
+        }
     }
 
     #[test]

@@ -1,11 +1,10 @@
-//! The answer of `tune` as a section of a page: what it gives and costs, and plots of each figure against the interval
-//! and against the timeout.
+//! The answer of `tune` as a section of a page: what it gives and costs, and plots of each figure against the
+//! settings that the answer changes.
 
 use std::fmt::Write as _;
 
 use super::{escape, nice_step, table};
-use crate::tune::{AdviceRow, HOURS_PER_MONTH, ProbeTiming, TuneAdvice, Wish};
-use crate::units::Span;
+use crate::tune::{AdviceRow, HOURS_PER_MONTH, TuneAdvice, TunedSetting, Wish};
 
 /// The size of a plot, and the edges of the area in which its points lie.
 const SIZE: (f64, f64) = (310.0, 200.0);
@@ -19,36 +18,6 @@ const LABELS_APART: f64 = 42.0;
 
 /// The line of a wish is drawn if it is at most this many times as high as the highest point.
 const WISH_SHOWN_WITHIN: f64 = 3.0;
-
-/// A setting on the horizontal axis. The other one has the value of the answer.
-#[derive(Clone, Copy)]
-enum PlottedSetting {
-    Interval,
-    Timeout,
-}
-
-impl PlottedSetting {
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Interval => "probe_interval",
-            Self::Timeout => "probe_timeout",
-        }
-    }
-
-    const fn other(self) -> Self {
-        match self {
-            Self::Interval => Self::Timeout,
-            Self::Timeout => Self::Interval,
-        }
-    }
-
-    const fn of(self, timing: ProbeTiming) -> Span {
-        match self {
-            Self::Interval => timing.probe_interval,
-            Self::Timeout => timing.probe_timeout,
-        }
-    }
-}
 
 pub(super) fn section(advice: &TuneAdvice) -> String {
     let mut html = format!("<h2>{}</h2>\n<div class=\"cards\">", escape(&advice.headline()));
@@ -64,11 +33,14 @@ pub(super) fn section(advice: &TuneAdvice) -> String {
     if let Some((heads, lines)) = advice.choices().split_first() {
         html += &table(heads, lines);
     }
-    for setting in [PlottedSetting::Timeout, PlottedSetting::Interval] {
-        html += &plots(advice, setting);
-    }
-    html += "<p class=\"key\"><small>The large point is the answer. The shaded area meets the wish. A bar reaches from \
-             the mean detection time to the slowest crash.</small></p>\n";
+    html.extend(plotted_settings(advice).into_iter().map(|setting| plots(advice, setting)));
+    let large = if advice.is_offered() { "the answer" } else { "in use, and there is no answer" };
+    let _ = writeln!(
+        html,
+        "<p class=\"key\"><small>The large point is {large}. A hollow point differs in another setting too. The shaded \
+         area is within the wish. A detection time is the limit for 99 of 100 crashes, or else the slowest crash; its \
+         bar reaches down to the mean.</small></p>"
+    );
     for (name, text) in advice.forms() {
         let _ = writeln!(html, "<h3>{name}</h3><pre tabindex=\"0\">{}</pre>", escape(&text));
     }
@@ -85,34 +57,43 @@ fn tried(advice: &TuneAdvice) -> String {
     format!("<h3>All settings that were tried, with {members} members</h3>\n{table}<small>{legend}</small>\n")
 }
 
-/// A plot for each wish against one setting.
-fn plots(advice: &TuneAdvice, setting: PlottedSetting) -> String {
-    let other = setting.other();
-    let answer = advice.answer_row().timing;
-    let pauses = advice.answer_row().pauses;
-    let is_in_line = |row: &&AdviceRow| {
-        other.of(row.timing) == other.of(answer) && row.pauses == pauses && row.figures.broken.is_none()
-    };
-    let mut rows: Vec<&AdviceRow> = advice.candidates.iter().filter(is_in_line).collect();
-    rows.sort_by_key(|row| setting.of(row.timing));
-    let plots: String = advice
-        .wishes
-        .stated()
-        .map(|wish| TradeOffPlot::new(&rows, setting, wish, advice.wishes.limit(wish)).svg(advice.fits()))
-        .collect();
-    let name = setting.name();
-    let other_name = other.name();
-    let fixed = other.of(answer);
-    format!(
-        "<h3>By {name}, with {other_name} {fixed} and machine_pause {}</h3>\n<div class=\"plots\">{plots}</div>\n",
-        pauses.machine_pause
-    )
+/// The settings in which the answer or a choice differs from those in use, or else the interval and the timeout.
+fn plotted_settings(advice: &TuneAdvice) -> Vec<TunedSetting> {
+    let named: Vec<_> = advice.candidates.iter().filter(|row| label(advice, row).is_some()).collect();
+    let differs =
+        |setting: &TunedSetting| named.iter().any(|row| setting.of(row.settings()) != setting.of(named[0].settings()));
+    let changed: Vec<_> = TunedSetting::ALL.into_iter().filter(differs).collect();
+    if changed.is_empty() { vec![TunedSetting::Interval, TunedSetting::Timeout] } else { changed }
 }
 
-/// One figure against one setting. The horizontal axis is logarithmic, and the vertical one begins at zero.
+fn label(advice: &TuneAdvice, row: &AdviceRow) -> Option<&'static str> {
+    let is_choice = advice.nearest.iter().any(|choice| choice.settings == row.settings());
+    [(row.is_in_use, "in use"), (row.is_answer, "answer"), (is_choice, "choice")]
+        .iter()
+        .find(|one| one.0)
+        .map(|one| one.1)
+}
+
+/// A plot for each wish against one setting. The others have the values of the answer.
+fn plots(advice: &TuneAdvice, setting: TunedSetting) -> String {
+    let answer = advice.answer_row().settings();
+    let is_shown = |row: &&AdviceRow| {
+        (setting.is_only_difference(row.settings(), answer) || label(advice, row).is_some())
+            && row.figures.broken.is_none()
+    };
+    let mut rows: Vec<&AdviceRow> = advice.candidates.iter().filter(is_shown).collect();
+    rows.sort_by_key(|row| setting.of(row.settings()));
+    let plot = |wish| TradeOffPlot::new(&rows, setting, wish, advice.wishes.limit(wish)).svg(advice);
+    let plots: String = advice.wishes.stated().map(plot).collect();
+    let others = TunedSetting::ALL.into_iter().filter(|other| *other != setting);
+    let others: Vec<_> = others.map(|other| format!("{} {}", other.name(), other.of(answer))).collect();
+    format!("<h3>By {}, with {}</h3>\n<div class=\"plots\">{plots}</div>\n", setting.name(), others.join(", "))
+}
+
+/// One figure against one setting. The horizontal axis is logarithmic except for pauses. The vertical begins at zero.
 struct TradeOffPlot<'a> {
     rows: &'a [&'a AdviceRow],
-    setting: PlottedSetting,
+    setting: TunedSetting,
     wish: Wish,
     /// The limit of the wish, in the unit of the vertical axis.
     limit: f64,
@@ -122,9 +103,9 @@ struct TradeOffPlot<'a> {
 }
 
 impl<'a> TradeOffPlot<'a> {
-    fn new(rows: &'a [&'a AdviceRow], setting: PlottedSetting, wish: Wish, limit: f64) -> Self {
+    fn new(rows: &'a [&'a AdviceRow], setting: TunedSetting, wish: Wish, limit: f64) -> Self {
         let limit = limit * unit(wish).0;
-        let values = rows.iter().map(|row| row.figures.seen(wish) * unit(wish).0);
+        let values = rows.iter().map(|row| row.figures.against_wish(wish) * unit(wish).0);
         let highest = values.filter(|value| value.is_finite()).fold(0.0, f64::max);
         let highest = if highest == 0.0 { 1.0 } else { highest };
         let highest = if limit <= highest * WISH_SHOWN_WITHIN { highest.max(limit) } else { highest };
@@ -133,10 +114,14 @@ impl<'a> TradeOffPlot<'a> {
     }
 
     fn x(&self, row: &AdviceRow) -> f64 {
-        let log = |row: &AdviceRow| self.setting.of(row.timing).0.as_secs_f64().max(1e-6).ln();
-        let first = self.rows.first().map_or(0.0, |row| log(row));
-        let last = self.rows.last().map_or(0.0, |row| log(row));
-        let share = if last > first { (log(row) - first) / (last - first) } else { 0.5 };
+        let is_pause = matches!(self.setting, TunedSetting::MachinePause | TunedSetting::ProcessPause);
+        let place = |row: &AdviceRow| {
+            let seconds = self.setting.of(row.settings()).0.as_secs_f64();
+            if is_pause { seconds } else { seconds.max(1e-6).ln() }
+        };
+        let first = self.rows.first().map_or(0.0, |row| place(row));
+        let last = self.rows.last().map_or(0.0, |row| place(row));
+        let share = if last > first { (place(row) - first) / (last - first) } else { 0.5 };
         LEFT + 10.0 + share * (RIGHT - LEFT - 10.0)
     }
 
@@ -145,8 +130,10 @@ impl<'a> TradeOffPlot<'a> {
         BOTTOM - (value / self.top).min(1.0) * (BOTTOM - TOP)
     }
 
-    /// The answer is green only if it `fits` all wishes.
-    fn svg(&self, fits: bool) -> String {
+    /// The answer is green only if it misses no wish.
+    fn svg(&self, advice: &TuneAdvice) -> String {
+        let is_in_line =
+            |row: &AdviceRow| self.setting.is_only_difference(row.settings(), advice.answer_row().settings());
         let (name, setting, (scale, unit)) = (self.wish.name(), self.setting.name(), unit(self.wish));
         let wished = self.y(self.limit);
         let mut svg = format!(
@@ -159,26 +146,39 @@ impl<'a> TradeOffPlot<'a> {
             BOTTOM - wished,
             self.axes()
         );
-        let points: String =
-            self.rows.iter().map(|row| format!("{:.1},{:.1} ", self.x(row), self.y(self.value(row)))).collect();
+        let points: String = self
+            .rows
+            .iter()
+            .filter(|row| is_in_line(row))
+            .map(|row| format!("{:.1},{:.1} ", self.x(row), self.y(self.value(row))))
+            .collect();
         let _ = writeln!(svg, "<polyline class=\"curve\" points=\"{points}\"/>");
+        let mut labelled = Vec::new();
         for row in self.rows {
             let x = self.x(row);
             let y = self.y(self.value(row));
             if self.wish == Wish::Detection {
-                let slowest = self.y(row.figures.seen(self.wish) * scale);
-                let _ = writeln!(svg, "<path class=\"bar\" d=\"M{x:.1} {y:.1}V{slowest:.1}m-3 0h6\"/>");
+                let mean = self.y(row.figures.detect_mean_ms.unwrap_or(f64::INFINITY) * scale);
+                let _ = writeln!(svg, "<path class=\"bar\" d=\"M{x:.1} {y:.1}V{mean:.1}m-3 0h6\"/>");
             }
-            let class = if row.is_answer && fits { "chosen" } else { "dot" };
+            let class = match is_in_line(row) {
+                true if row.is_answer && advice.fits() => "chosen",
+                true => "dot",
+                false => "aside",
+            };
             let radius = if row.is_answer { 6 } else { 3 };
-            let title = format!("{}: {}", row.timing, self.wish.written(row.figures.seen(self.wish)));
+            let title = format!("{}: {}", row.settings(), self.wish.written(row.figures.against_wish(self.wish)));
             let _ = writeln!(
                 svg,
                 "<circle class=\"{class}\" cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{radius}\"><title>{title}</title></circle>"
             );
-            if row.is_answer || row.is_in_use {
-                let label = if row.is_in_use { "in use" } else { "answer" };
-                let y = if y < TOP + 12.0 { y + 18.0 } else { y - 10.0 };
+            if let Some(label) = label(advice, row) {
+                let is_free = |y: &f64| {
+                    let covers = |other: &(f64, f64)| (other.0 - x).abs() < LABELS_APART && (other.1 - y).abs() < 11.0;
+                    (TOP + 2.0..BOTTOM).contains(y) && !labelled.iter().any(covers)
+                };
+                let y = [-10.0, 18.0, -22.0, 30.0].map(|by| y + by).into_iter().find(is_free).unwrap_or(y - 10.0);
+                labelled.push((x, y));
                 let _ = writeln!(
                     svg,
                     "<text class=\"title\" x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"middle\">{label}</text>"
@@ -188,10 +188,9 @@ impl<'a> TradeOffPlot<'a> {
         svg + "</svg>\n"
     }
 
-    /// The height of a point, in the unit of the vertical axis. For the detection time it is the mean.
+    /// The height of a point, in the unit of the vertical axis. The table judges the row by the same value.
     fn value(&self, row: &AdviceRow) -> f64 {
-        let mean_ms = row.figures.detect_mean_ms.unwrap_or(f64::INFINITY);
-        unit(self.wish).0 * if self.wish == Wish::Detection { mean_ms } else { row.figures.seen(self.wish) }
+        unit(self.wish).0 * row.figures.against_wish(self.wish)
     }
 
     fn axes(&self) -> String {
@@ -214,7 +213,7 @@ impl<'a> TradeOffPlot<'a> {
             if labelled.iter().all(|other| (x - other).abs() >= LABELS_APART) {
                 labelled.push(x);
                 let y = BOTTOM + 16.0;
-                let value = self.setting.of(row.timing);
+                let value = self.setting.of(row.settings());
                 let _ = writeln!(svg, "<text x=\"{x:.1}\" y=\"{y}\" text-anchor=\"middle\">{value}</text>");
             }
         }

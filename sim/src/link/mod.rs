@@ -233,6 +233,24 @@ pub struct NetworkLinks {
     /// How much longer datagrams take from one host to another since their route changed.
     extra_delays: BTreeMap<(usize, usize), Duration>,
     link_states: BTreeMap<(usize, usize), LinkState>,
+    forced: ForcedLosses,
+}
+
+/// The next packets of one host that are lost.
+#[derive(Clone, Copy, Default, Debug)]
+struct ForcedLosses {
+    host: usize,
+    left: u32,
+    has_begun: bool,
+}
+
+impl ForcedLosses {
+    fn take(&mut self, from: usize, to: usize) -> bool {
+        let is_lost = self.left > 0 && (from == self.host || (to == self.host && self.has_begun));
+        self.has_begun |= is_lost;
+        self.left -= u32::from(is_lost);
+        is_lost
+    }
 }
 
 impl NetworkLinks {
@@ -270,6 +288,7 @@ impl NetworkLinks {
             cut_changes: 0,
             extra_delays: BTreeMap::new(),
             link_states: BTreeMap::new(),
+            forced: ForcedLosses::default(),
         })
     }
 
@@ -444,10 +463,18 @@ impl NetworkLinks {
         self.is_open(one, other) && self.is_open(other, one)
     }
 
+    /// Loses the next `count` packets from or to `host`, beginning with one that it sends.
+    pub(crate) const fn lose_next(&mut self, host: usize, count: u32) {
+        self.forced = ForcedLosses { host, left: count, has_begun: false };
+    }
+
     /// Decides what becomes of a datagram of `size` bytes sent at `now`.
     pub fn fate(&mut self, now: Time, from: usize, to: usize, size: usize, rng: &mut impl Rng) -> DatagramFate {
         if !self.is_open(from, to) {
             return DatagramFate::Cut;
+        }
+        if self.forced.take(from, to) {
+            return DatagramFate::Lost;
         }
         let profile = &self.profiles[self.class(from, to)];
         let config = &profile.config;

@@ -16,8 +16,8 @@ use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
 
 use self::pauses::PauseSchedule;
+use self::trial::{Detections, TrialFigures, TrialSettings};
 pub use self::trial::{PlaySettings, PlaySettingsError};
-use self::trial::{TrialFigures, TrialSettings};
 use crate::world::{HostIndex, HostSoftware, World, WorldConfig};
 
 const RACKS: usize = 4;
@@ -33,6 +33,9 @@ const WARM_UP: Duration = Duration::from_secs(10);
 
 /// Interval at which the views are compared with the truth after a command.
 const CHECK_EVERY: Duration = Duration::from_millis(10);
+
+/// For this time after a cut, reports from the time of the cut still arrive. They are no needless ejections.
+const CUT_REPORTED_FOR: Duration = Duration::from_secs(3);
 
 const HISTORY_MAX: usize = 5;
 
@@ -91,8 +94,11 @@ pub struct Playground {
     settings: TrialSettings,
     pauses: PauseSchedule,
     silence: Option<Silence>,
-    /// Time until all members knew of the latest pulled cable or dead rack.
-    detected_ms: Option<u128>,
+    detections: Detections,
+    /// The world's ejections so far, how many of them were needless, and until when a cut explains further ones.
+    ejections_seen: u64,
+    ejections: u64,
+    cut_reported_until: Time,
     /// The figures of earlier settings, newest first.
     earlier_trials: Vec<TrialFigures>,
 }
@@ -102,6 +108,9 @@ pub struct Playground {
 struct Silence {
     hosts: Vec<HostIndex>,
     since_ms: u128,
+    is_of_rack: bool,
+    /// Whether the others have reached them until then. Otherwise the time is none of a detection.
+    was_reached: bool,
 }
 
 /// All that the page shows, for serialization.
@@ -153,9 +162,7 @@ impl Playground {
     /// # Errors
     /// If a setting is no time, or out of range.
     pub fn try_settings(&mut self, settings: &PlaySettings) -> Result<(), PlaySettingsError> {
-        let settings = TrialSettings::parse(settings)?;
-        let earlier_trials = self.trials().take(EARLIER_TRIALS_MAX).collect();
-        *self = Self { earlier_trials, ..Self::start_cluster(self.world.host_count(), settings) };
+        self.begin_again(self.world.host_count(), TrialSettings::parse(settings)?);
         Ok(())
     }
 
@@ -180,7 +187,7 @@ impl Playground {
             PlayCommand::Loss(percent) => self.set_loss(percent),
             PlayCommand::Repair => self.repair(),
             PlayCommand::Speed(percent) => self.speed_percent = percent,
-            PlayCommand::Reset(members) => *self = Self::start_cluster(members, self.settings.clone()),
+            PlayCommand::Reset(members) => self.begin_again(members, self.settings.clone()),
         }
         if !matches!(command, PlayCommand::Speed(_) | PlayCommand::Reset(_)) {
             self.history.push_front(PlayedCommand { command, at_ms: self.now_ms(), known_after_ms: None });
@@ -197,6 +204,7 @@ impl Playground {
             self.check_silence();
             let next = end.min(self.world.now() + CHECK_EVERY);
             self.pauses.run_until(&mut self.world, next);
+            self.count_ejections();
         }
     }
 
@@ -211,6 +219,11 @@ impl Playground {
             members: self.hosts().map(|host| self.member(host)).collect(),
             trials: self.trials().collect(),
         }
+    }
+
+    fn begin_again(&mut self, members: usize, settings: TrialSettings) {
+        let earlier_trials = self.trials().take(EARLIER_TRIALS_MAX).collect();
+        *self = Self { earlier_trials, ..Self::start_cluster(members, settings) };
     }
 
     fn start_cluster(members: usize, settings: TrialSettings) -> Self {
@@ -231,14 +244,31 @@ impl Playground {
             speed_percent: 100,
             history: VecDeque::new(),
             silence: None,
-            detected_ms: None,
+            detections: Detections::default(),
+            ejections_seen: 0,
+            ejections: 0,
+            cut_reported_until: Time::ZERO,
             earlier_trials: Vec::new(),
         }
     }
 
-    /// Notes how long the latest command took to become known, once it is.
+    fn count_ejections(&mut self) {
+        let all = self.world.report_log().ejections();
+        let new = all - std::mem::replace(&mut self.ejections_seen, all);
+        if !self.cut_racks.is_empty() || !self.unplugged.is_empty() {
+            self.cut_reported_until = self.world.now() + CUT_REPORTED_FOR;
+        } else if self.world.now() < self.cut_reported_until {
+            return;
+        }
+        self.ejections += new;
+    }
+
+    /// Notes how long the latest command took to become known, once it is. A silence has its own time.
     fn check_views(&mut self) {
-        if self.history.front().is_some_and(|last| last.known_after_ms.is_none()) && self.are_views_true() {
+        let is_open = |last: &PlayedCommand| {
+            last.known_after_ms.is_none() && self.silence.as_ref().is_none_or(|silence| silence.since_ms != last.at_ms)
+        };
+        if self.history.front().is_some_and(is_open) && self.are_views_true() {
             self.history[0].known_after_ms = Some(self.now_ms() - self.history[0].at_ms);
         }
     }
@@ -252,22 +282,34 @@ impl Playground {
         };
         hosts.retain(|host| self.is_online(*host));
         if !hosts.is_empty() {
-            self.silence = Some(Silence { hosts, since_ms: self.now_ms() });
+            let is_connected = |host: &HostIndex| !self.cut_racks.contains(&self.rack_of(*host));
+            let is_known_to = |observer| hosts.iter().all(|host| is_unconfirmed(self.beliefs(observer)[*host]));
+            let mut observers = self.hosts().filter(|host| self.is_online(*host) && !hosts.contains(host));
+            let was_reached = hosts.iter().all(is_connected) && observers.any(is_known_to);
+            let is_of_rack = matches!(command, PlayCommand::KillRack(_));
+            self.silence = Some(Silence { hosts, since_ms: self.now_ms(), is_of_rack, was_reached });
         }
     }
 
     /// Notes the detection time. It does not wait for true views, which never come while pauses eject other members.
     fn check_silence(&mut self) {
-        let Some(Silence { hosts, since_ms }) = &self.silence else { return };
+        let Some(Silence { hosts, since_ms, is_of_rack, was_reached }) = &self.silence else { return };
         let is_unaware = |observer| {
             let beliefs = self.beliefs(observer);
-            hosts.iter().any(|host| matches!(beliefs[*host], Some(MemberState::Reachable | MemberState::Suspect)))
+            hosts.iter().any(|host| is_unconfirmed(beliefs[*host]))
         };
         let mut observers = self.hosts().filter(|host| self.is_online(*host)).peekable();
         if observers.peek().is_none() || hosts.iter().any(|host| self.is_online(*host)) {
             self.silence = None;
         } else if !observers.any(is_unaware) {
-            self.detected_ms = Some(self.now_ms() - since_ms);
+            let took = Some(self.now_ms() - since_ms);
+            if *was_reached {
+                *(if *is_of_rack { &mut self.detections.rack_detected_ms } else { &mut self.detections.detected_ms }) =
+                    took;
+            }
+            if let Some(last) = self.history.front_mut().filter(|last| last.at_ms == *since_ms) {
+                last.known_after_ms = took;
+            }
             self.silence = None;
         }
     }
@@ -277,8 +319,9 @@ impl Playground {
         let present = TrialFigures {
             settings: self.settings.as_text(),
             pauses: self.pauses.begun(),
-            ejections: self.world.report_log().ejections(),
-            detected_ms: self.detected_ms,
+            members: self.world.host_count(),
+            ejections: self.ejections,
+            detections: self.detections,
             estimated_detection_ms: estimate.detect_p50.as_millis(),
             estimated_packets_per_s: estimate.packets_per_s,
         };
@@ -404,6 +447,11 @@ impl Playground {
     fn now_ms(&self) -> u128 {
         self.world.now().since(Time::ZERO + WARM_UP).as_millis()
     }
+}
+
+/// Whether a member has not yet confirmed that another is silent.
+fn is_unconfirmed(belief: Option<MemberState>) -> bool {
+    matches!(belief, Some(MemberState::Reachable | MemberState::Suspect))
 }
 
 fn within(what: &'static str, value: usize, range: RangeInclusive<usize>) -> Result<(), PlayError> {

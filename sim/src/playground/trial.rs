@@ -48,11 +48,19 @@ pub(super) struct TrialSettings {
 pub(super) struct TrialFigures {
     pub(super) settings: PlaySettings,
     pub(super) pauses: u64,
+    pub(super) members: usize,
     pub(super) ejections: u64,
-    /// Time until all members knew of the latest pulled cable or dead rack.
-    pub(super) detected_ms: Option<u128>,
+    #[serde(flatten)]
+    pub(super) detections: Detections,
     pub(super) estimated_detection_ms: u128,
     pub(super) estimated_packets_per_s: f64,
+}
+
+/// The times until all members knew of the latest pulled cable, and of the latest dead rack.
+#[derive(Clone, Copy, Default, Debug, Serialize)]
+pub(super) struct Detections {
+    pub(super) detected_ms: Option<u128>,
+    pub(super) rack_detected_ms: Option<u128>,
 }
 
 impl Default for PlaySettings {

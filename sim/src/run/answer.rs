@@ -6,6 +6,7 @@ use super::{RunOutcome, story};
 use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::glossary::{meaning, unlisted_members, with_unit};
 use crate::library::wrap;
+use crate::pooled::{PooledFigure, pool};
 use crate::scenario::{Expect, Scenario};
 use crate::timeline::Step;
 
@@ -18,7 +19,7 @@ const TIMES: [(&str, &str); 5] = [
     ("arrival_max_ms", "A change of an instance reached all members"),
     ("arrival_everywhere_max_ms", "A change of an instance reached all regions"),
     ("drain_max_ms", "A drain was complete"),
-    ("heal_ms", "After the last fault, the cluster healed: all views had the right members"),
+    ("heal_ms", "After the last fault, the cluster healed"),
 ];
 
 /// The counts that mean harm, each with what it counts.
@@ -92,7 +93,8 @@ impl<'a> Answer<'a> {
             (None, _, Some(_)) => Some("no member noticed it".to_owned()),
             (_, _, None) => None,
         };
-        let healed = if is_told_pause { None } else { worst(FaultFigure::Healed) };
+        let healed = worst(FaultFigure::Healed);
+        let healed = healed.filter(|time| !is_told_pause && Some(time) != self.worst("heal_ms").as_ref());
         let healed = healed.map(|after| format!("it healed {after} after its end"));
         [noticed, healed].into_iter().flatten().reduce(|first, second| format!("{first}; {second}"))
     }
@@ -122,11 +124,16 @@ impl<'a> Answer<'a> {
             1 => format!("All members knew of a crash after {slowest}."),
             count => format!("All members knew of {count} crashes after {mean} in the mean, and {slowest} at worst."),
         };
+        let all = match self.detections_ms().count() - known.len() {
+            0 => all,
+            unknown => format!("{all} That leaves out {unknown} that some member never noticed."),
+        };
         let has_pauses = self.scenario.timeline.iter().any(|step| is_pause(step.get_ref()));
-        Some(match self.worst("detect_median_p50_ms") {
+        let half = pool(&Vec::from_iter(self.runs)).get("detect_median_p50_ms").and_then(PooledFigure::value);
+        Some(match half.map(|ms| with_unit("_ms", ms)) {
             Some(half) if has_pauses => {
                 format!(
-                    "{all} That includes members that were paused meanwhile; half of all usually knew after {half}."
+                    "{all} The times include members that were paused meanwhile; half of all usually knew after {half}."
                 )
             }
             _ => all,
@@ -155,6 +162,8 @@ impl<'a> Answer<'a> {
     fn what_went_wrong(&self) -> Vec<String> {
         let harms = HARMS.iter().filter(|(figure, _)| self.sum(figure) > 0.0);
         let mut lines: Vec<String> = harms.map(|(figure, what)| format!("{what}: {}.", self.sum(figure))).collect();
+        let at_start = Some(self.sum("ejections_at_start")).filter(|count| *count > 0.0);
+        lines.extend(at_start.map(|count| format!("Ejections until the members had learnt their pauses: {count}.")));
         lines.extend(self.worst("ejected_last_ms").map(|at| format!("A running member was last taken out at {at}.")));
         let unlisted_s = |run: &&RunOutcome| run.figures.get("unlisted_max_s").copied().unwrap_or_default();
         let worst = self.runs.iter().max_by(|one, other| unlisted_s(one).total_cmp(&unlisted_s(other)));
@@ -209,7 +218,7 @@ impl<'a> Answer<'a> {
     }
 
     fn detections_ms(&self) -> impl Iterator<Item = f64> {
-        self.runs.iter().flat_map(|run| run.detections_ms.iter().copied())
+        self.runs.iter().flat_map(|run| run.detections_ms().iter().copied())
     }
 
     fn values(&self, figure: &str) -> impl Iterator<Item = f64> {

@@ -6,8 +6,9 @@ use std::time::Duration;
 use tidings_core::counters::Counters;
 use tidings_core::time::Time;
 
-use crate::glossary;
-use crate::report::quantile;
+use crate::glossary::{self, Statistic};
+use crate::pooled::FigureBasis;
+use crate::statistics::{quantile, sorted, suffice_for};
 use crate::world::check;
 use crate::world::reachability_log::DETECTION_IGNORED;
 use crate::world::report_log::{ProcessCrash, ReportAccuracy, ReportLog};
@@ -25,6 +26,7 @@ pub(super) struct RunMetrics {
     figures: BTreeMap<String, f64>,
     /// The absent metrics that the run has watched, and that had nothing to count. An upper limit holds for these only.
     empty: BTreeSet<String>,
+    basis: FigureBasis,
 }
 
 impl RunMetrics {
@@ -67,40 +69,62 @@ impl RunMetrics {
         self.record(name, ms(time));
     }
 
-    /// Records quantiles of `times`, or nothing if `times` is empty. Returns the times in milliseconds, sorted.
-    fn record_quantiles(&mut self, name: &str, times: impl IntoIterator<Item = Duration>) -> Vec<f64> {
-        let mut sorted: Vec<f64> = times.into_iter().map(ms).collect();
-        sorted.sort_unstable_by(f64::total_cmp);
-        if !sorted.is_empty() {
+    /// Records a rate, if there was any time for it.
+    pub(super) fn record_rate(&mut self, name: &'static str, count: u64, hours: f64) {
+        self.record_watched(name, (hours > 0.0).then(|| count as f64 / hours));
+        self.basis.rates.extend((hours > 0.0).then_some((name, (count, hours))));
+    }
+
+    /// Keeps the values from which the percentiles of a measurement are computed.
+    pub(super) fn keep_events(&mut self, measurement: &'static str, events: Vec<f64>) {
+        self.basis.events.extend((!events.is_empty()).then_some((measurement, events)));
+    }
+
+    fn record_quantiles(&mut self, name: &'static str, times: impl IntoIterator<Item = Duration>) -> Vec<f64> {
+        self.record_noticed(name, times.into_iter().map(Some))
+    }
+
+    /// Records quantiles of `times`, in which `None` was never noticed. Returns the others in milliseconds, sorted.
+    fn record_noticed(&mut self, name: &'static str, times: impl IntoIterator<Item = Option<Duration>>) -> Vec<f64> {
+        let mut times = sorted(times.into_iter().map(|time| time.map_or(f64::INFINITY, ms)));
+        self.keep_events(name, times.clone());
+        times.retain(|time| time.is_finite());
+        if !times.is_empty() {
             for (suffix, q) in QUANTILES {
-                self.record(format!("{name}_{suffix}_ms"), quantile(&sorted, q));
+                self.record(format!("{name}_{suffix}_ms"), quantile(&times, q));
             }
         }
-        sorted
+        times
     }
 
     pub(super) fn get(&self, name: &str) -> Option<f64> {
         self.figures.get(name).copied()
     }
 
-    pub(super) fn into_figures(self) -> BTreeMap<String, f64> {
-        self.figures
+    /// Leaves out each percentile with too few events, unless it `has_limit`, which then holds for the maximum.
+    pub(super) fn finish(mut self, has_limit: impl Fn(&str) -> bool) -> (BTreeMap<String, f64>, FigureBasis) {
+        self.figures.retain(|name, _| {
+            let (measurement, Some(Statistic::Quantile(q))) = glossary::split(name) else { return true };
+            let events = self.basis.events.get(measurement.replace("_told_to_", "_").as_str());
+            events.is_none_or(|all| suffice_for(all.iter().filter(|one| one.is_finite()).count(), q)) || has_limit(name)
+        });
+        (self.figures, self.basis)
     }
 
     /// Records what the members reported about each other, and how soon they knew of crashes and changes.
     pub(super) fn record_reports(&mut self, world: &World) {
         let log = world.report_log();
         let downs = log.downs();
-        self.record_quantiles("detect_first", log.losses().iter().filter_map(ProcessCrash::first_after));
-        let last = self.record_quantiles("detect_last", log.losses().iter().filter_map(ProcessCrash::last_after));
+        self.record_noticed("detect_first", log.losses().iter().map(ProcessCrash::first_after));
+        let last = self.record_noticed("detect_last", log.losses().iter().map(ProcessCrash::last_after));
         if !last.is_empty() {
             self.record("detect_last_mean_ms", last.iter().sum::<f64>() / last.len() as f64);
         }
-        let median = self.record_quantiles("detect_median", log.losses().iter().filter_map(ProcessCrash::median_after));
+        let median = self.record_noticed("detect_median", log.losses().iter().map(ProcessCrash::median_after));
         if !median.is_empty() {
             self.record("detect_median_p95_ms", quantile(&median, 0.95));
         }
-        let arrivals = self.record_quantiles("arrival", log.arrivals().iter().copied());
+        let arrivals = self.record_noticed("arrival", among(log.arrivals(), log.followed()));
         for (name, count) in [
             ("downs_right", downs.right),
             ("downs_across", downs.across),
@@ -183,6 +207,7 @@ impl RunMetrics {
         let healthy: BTreeSet<HostIndex> = world.running().map(|(host, _)| host).filter(is_healthy).collect();
         let told: Vec<f64> = marks.report_moments().into_iter().map(|count| count as f64).collect();
         self.record_some("told_in_moments_p95", (!told.is_empty()).then(|| quantile(&told, 0.95)));
+        self.keep_events("told_in_moments", told);
         if truth.anomalous().any(|(host, _)| log.start_on(host).is_some()) {
             self.record_watched("faulty_marked_share_min", None);
         }
@@ -250,7 +275,7 @@ impl RunMetrics {
             self.record(name, count as f64);
         }
         self.record_part("changes_seen_everywhere", counts.arrivals.len(), world.report_log().followed() as usize);
-        self.record_quantiles("arrival_everywhere", counts.arrivals.iter().copied());
+        self.record_noticed("arrival_everywhere", among(&counts.arrivals, world.report_log().followed()));
         self.record_quantiles("returned_after", counts.returns.iter().copied());
     }
 
@@ -287,6 +312,11 @@ impl RunMetrics {
             self.record("mass_drops", world.mass_drops() as f64);
         }
     }
+}
+
+/// The `times` of those events that were noticed, and `None` for the rest of `all`.
+fn among(times: &[Duration], all: u64) -> impl Iterator<Item = Option<Duration>> {
+    times.iter().copied().map(Some).chain(std::iter::repeat_n(None, (all as usize).saturating_sub(times.len())))
 }
 
 /// Number of healthy members that were wrongly reported as unreachable or down. A member counts once, however many

@@ -1,6 +1,7 @@
 //! Runs one scenario: starts the hosts, applies the timeline and the workload, ends all faults, checks that the cluster
 //! converges again, and records metrics.
 
+mod ageing;
 mod answer;
 mod calls;
 mod cluster;
@@ -8,6 +9,7 @@ mod cuts;
 mod frames;
 mod healing;
 mod idle;
+pub(crate) mod learning;
 mod metrics;
 mod programs;
 mod retries;
@@ -30,6 +32,7 @@ use tidings_core::time::Time;
 
 use crate::fault_figures::FaultNumber;
 use crate::glossary;
+use crate::pooled::FigureBasis;
 use crate::report::panic_message;
 use crate::scenario::{ModeName, Scenario};
 use crate::timeline::Step;
@@ -40,6 +43,7 @@ use calls::CallMeter;
 use cluster::{PlannedAction, ScenarioCluster};
 use healing::HealingWatch;
 use idle::IdleWindow;
+use learning::LearningWatch;
 use metrics::{RunMetrics, ms};
 use traffic::TrafficMeter;
 use views::ViewSampler;
@@ -56,7 +60,7 @@ const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 const SAMPLES_MAX: u32 = 2_000;
 
 /// The result of one run of a scenario.
-#[derive(Clone, PartialEq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Default, Debug, Serialize)]
 pub struct RunOutcome {
     /// The random seed of the run.
     pub seed: u64,
@@ -68,10 +72,9 @@ pub struct RunOutcome {
     pub figures: BTreeMap<String, f64>,
     /// Simulated time, in seconds.
     pub simulated_s: f64,
-    /// For each crash, the milliseconds until the last member reported it to its program; infinite if a member never
-    /// did.
+    /// What the percentiles and the rates were computed from.
     #[serde(skip)]
-    pub detections_ms: Vec<f64>,
+    pub basis: FigureBasis,
     /// The course of the run, for the chart in the HTML report. `None` unless [`RunOptions::records_frames`] is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub film: Option<RunFrames>,
@@ -81,6 +84,11 @@ impl RunOutcome {
     /// Whether all checks passed.
     pub fn is_pass(&self) -> bool {
         self.failures.is_empty()
+    }
+
+    /// For each crash, the milliseconds until the last member reported it to its program; infinite if one never did.
+    pub fn detections_ms(&self) -> &[f64] {
+        self.basis.events.get("detect_last").map_or(&[], Vec::as_slice)
     }
 }
 
@@ -112,15 +120,7 @@ pub enum Phase {
 /// Runs `scenario` with `seed`. The world panics if an invariant is violated; the panic becomes a failure in the
 /// outcome.
 pub fn run(scenario: &Scenario, seed: u64, options: RunOptions) -> RunOutcome {
-    let broken = |failure: String| RunOutcome {
-        seed,
-        hash: String::new(),
-        failures: vec![failure],
-        figures: BTreeMap::new(),
-        simulated_s: 0.0,
-        detections_ms: Vec::new(),
-        film: None,
-    };
+    let broken = |failure: String| RunOutcome { seed, failures: vec![failure], ..RunOutcome::default() };
     // `AssertUnwindSafe` is sound: a world that panicked is dropped, so its broken state is never used again.
     let run = catch_unwind(AssertUnwindSafe(|| Runner::new(scenario, seed, options).run()));
     run.unwrap_or_else(|panic| broken(panic_message(panic.as_ref())))
@@ -137,6 +137,7 @@ struct Runner<'a> {
     calls: Option<CallMeter>,
     /// `None` until the last fault has ended.
     healing: Option<HealingWatch>,
+    learning: LearningWatch,
     metrics: RunMetrics,
     failures: Vec<String>,
     film: Option<RunFrames>,
@@ -157,6 +158,7 @@ impl<'a> Runner<'a> {
             views: ViewSampler::default(),
             calls: None,
             healing: None,
+            learning: LearningWatch::default(),
             metrics: RunMetrics::default(),
             failures: Vec::new(),
             film: options.records_frames.then(RunFrames::default),
@@ -172,13 +174,14 @@ impl<'a> Runner<'a> {
             self.metrics.remove_those_of_tidings();
         }
         self.check_limits();
+        let (figures, basis) = self.metrics.finish(|name| self.scenario.expect.iter().any(|one| one.figure == name));
         RunOutcome {
             seed: self.cluster.world.seed(),
             hash: format!("{:016x}", self.cluster.world.hash()),
             failures: self.failures,
-            figures: self.metrics.into_figures(),
+            figures,
             simulated_s: self.cluster.world.now().since(Time::ZERO).as_secs_f64(),
-            detections_ms: detections_ms(&self.cluster.world),
+            basis,
             film: self.film,
         }
     }
@@ -187,6 +190,7 @@ impl<'a> Runner<'a> {
         self.start_cluster()?;
         self.end_phase(Phase::Joined);
         self.traffic = TrafficMeter::new(&self.cluster.world);
+        self.learning = LearningWatch::begin(self.scenario, &self.cluster.world);
         self.calls = Some(CallMeter::begin(&mut self.cluster.world, self.cluster.end));
         self.follow_agenda_until(self.cluster.end)?;
         self.traffic.record(&self.cluster.world, self.scenario.lasts.0, &mut self.metrics);
@@ -278,13 +282,17 @@ impl<'a> Runner<'a> {
         }
         let departed_at = world.run_until_cond(end.since(world.now()), |world| {
             self.healing.iter_mut().for_each(|healing| healing.observe(world));
+            self.film.iter_mut().for_each(|film| film.observe(world));
             world.departures() != departures
         });
         departed_at.is_some()
     }
 
     fn run_until_settled(&mut self, limit: Duration) -> Option<Time> {
-        let observe = |world: &World| self.healing.iter_mut().for_each(|healing| healing.observe(world));
+        let observe = |world: &World| {
+            self.healing.iter_mut().for_each(|healing| healing.observe(world));
+            self.film.iter_mut().for_each(|film| film.observe(world));
+        };
         self.cluster.world.watch_until_settled(limit, observe)
     }
 
@@ -363,6 +371,7 @@ impl<'a> Runner<'a> {
     fn sample(&mut self) -> Result<(), String> {
         let until_next = self.sample_every.min(self.cluster.end.since(self.cluster.world.now()));
         self.update_calls(None);
+        self.learning.observe(&self.cluster.world);
         self.views.sample(&self.cluster.world, until_next);
         self.traffic.sample(&self.cluster.world, self.sample_every);
         self.take_frame();
@@ -411,9 +420,11 @@ impl<'a> Runner<'a> {
         let last_fault = self.healing.insert(healing).since;
         self.mark(last_fault, || FAULTS_END.to_owned());
         let settled = self.settle_for_good(ended);
+        let whole = self.healing.as_ref().and_then(HealingWatch::whole_since).or(settled.as_ref().ok().copied());
+        let healed = self.record_calls(last_fault, whole.unwrap_or(last_fault));
         self.record_metrics();
-        let whole = self.healing.as_ref().and_then(HealingWatch::whole_since).unwrap_or(settled?);
-        self.record_healing(whole.since(last_fault))?;
+        settled?;
+        self.record_healing(healed)?;
         let delivered = self.cluster.world.settle_messaging();
         self.metrics.record_messaging(&self.cluster.world);
         delivered
@@ -430,17 +441,19 @@ impl<'a> Runner<'a> {
         Err(format!("not settled for good within {within} after the last fault ended: it took {took}"))
     }
 
+    /// Returns the healing time of the last fault, after whose end the views were `whole`.
+    fn record_calls(&mut self, last_fault: Time, whole: Time) -> Duration {
+        let mut totals = self.calls.take().expect("the timeline has begun").finish(&mut self.cluster.world);
+        let healed = totals.heal_last_fault(last_fault, whole);
+        totals.record(&mut self.metrics);
+        healed
+    }
+
     fn record_metrics(&mut self) {
-        if let Some(calls) = self.calls.take() {
-            calls.record(&mut self.cluster.world, &mut self.metrics);
-        }
         let world = &self.cluster.world;
         let metrics = &mut self.metrics;
         metrics.record_reports(world);
-        if !self.scenario.lasts.is_zero() {
-            let hours = self.scenario.lasts.0.as_secs_f64() / 3_600.0;
-            metrics.record("ejections_per_hour", world.report_log().ejections() as f64 / hours);
-        }
+        self.learning.record(world, self.cluster.end, metrics);
         metrics.record_members(world);
         metrics.record_answers(world);
         metrics.record_avoided(world, self.cluster.begin);
@@ -553,10 +566,6 @@ fn missed_limit(figure: &str, bound: &str, limit: f64, value: f64) -> String {
     )
 }
 
-fn detections_ms(world: &World) -> Vec<f64> {
-    world.report_log().losses().iter().map(|loss| loss.last_after().map_or(f64::INFINITY, ms)).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use tidings_core::effect::Input;
@@ -621,6 +630,7 @@ mod tests {
         let scenario = Scenario::parse(text, "churn").expect("it is valid");
         let mut runner = Runner::new(&scenario, 1, RunOptions::default());
         runner.start_cluster().expect("all join");
+        runner.calls = Some(CallMeter::begin(&mut runner.cluster.world, runner.cluster.end));
         runner.follow_agenda_until(runner.cluster.end).expect("the timeline is valid");
         assert!(runner.cluster.world.ground_truth().running().count() < 11, "several hosts are down");
         runner.settle_and_measure().expect("the cluster converges");

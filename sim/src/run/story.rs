@@ -5,7 +5,7 @@ use crate::scenario::Scenario;
 use crate::timeline::Step;
 
 /// How many steps are told. A rolling restart has a hundred.
-pub(super) const TOLD_STEPS: usize = 8;
+pub(crate) const TOLD_STEPS: usize = 8;
 
 /// Nouns, each in the singular and the plural.
 const HOST: [&str; 2] = ["host", "hosts"];

@@ -1,6 +1,5 @@
 //! The outcomes of a scenario over one or more seeds, as text for people.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use indicatif::ParallelProgressIterator;
@@ -8,6 +7,7 @@ use rayon::prelude::*;
 
 use super::answer::Answer;
 use super::{RunOptions, RunOutcome, run};
+use crate::pooled::{PooledFigure, pool};
 use crate::scenario::Scenario;
 use crate::sweep;
 
@@ -36,27 +36,31 @@ impl<'a> RunSummary<'a> {
         self.scenario.known_to_fail.is_some() || self.failed() == 0
     }
 
-    /// The metrics, one on each line: the values of a single run, or the means over several.
+    /// The metrics, one on each line: the values of a single run, or the figures of several.
     pub fn metrics(&self) -> String {
+        let figures = pool(&Vec::from_iter(&self.outcomes));
+        let number = |value: f64| format!("{value:.3}");
         if let [only] = &self.outcomes[..] {
             let nodes = self.scenario.topology.nodes;
             let head = format!("{}: seed {}, {nodes} nodes, hash {}\n", self.name, only.seed, only.hash);
-            let lines = only.figures.iter().map(|(figure, value)| format!("  {figure:<28} {value:>14.3}\n"));
+            let lines = only.figures.iter().map(|(name, value)| {
+                let is_partial = |figure: &&PooledFigure| figure.unnoticed.is_some() || name.ends_with("_hour");
+                let caveat = figures.get(name).filter(is_partial).map(|figure| figure.caveat(number));
+                format!("  {name:<28} {value:>14.3}{}\n", caveat.unwrap_or_default())
+            });
             return head + &lines.collect::<String>();
         }
-        let names: BTreeSet<&String> = self.outcomes.iter().flat_map(|outcome| outcome.figures.keys()).collect();
-        let line = |figure: &String| {
-            let values: Vec<f64> = self.outcomes.iter().filter_map(|o| o.figures.get(figure).copied()).collect();
-            let mean = sweep::mean(&values);
-            let interval = if mean.seeds > 1 { format!("{:.3}", mean.ci95) } else { "-".to_owned() };
-            let least = values.iter().copied().fold(f64::MAX, f64::min);
-            let most = values.iter().copied().fold(f64::MIN, f64::max);
-            format!(
-                "  {figure:<28} {:>14.3} ±{interval}, from {least:.3} to {most:.3} ({} seeds)\n",
-                mean.mean, mean.seeds
-            )
+        let line = |(name, figure): (&String, &PooledFigure)| {
+            let values = || self.outcomes.iter().filter_map(|run| run.figures.get(name).copied());
+            let basis = match (figure.events, values().reduce(f64::min).zip(values().reduce(f64::max))) {
+                (Some(events), _) => format!(" of {events} values"),
+                (None, Some((least, most))) => format!(" from {least:.3} to {most:.3}"),
+                (None, None) => String::new(),
+            };
+            let value = figure.value().map_or_else(|| "never".to_owned(), number);
+            format!("  {name:<28} {value:>14}{}{basis} ({} seeds)\n", figure.caveat(number), figure.seeds)
         };
-        names.into_iter().map(line).collect()
+        figures.iter().map(line).collect()
     }
 
     /// The outcomes in words: what happened, how soon it was known, what went wrong, and which checks held.

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::metrics::RunMetrics;
-use crate::report::quantile;
+use crate::statistics::quantile;
 use crate::world::{HostTraffic, World};
 
 /// How many of the last samples show the traffic at the end of the timeline. Single seconds differ too much.
@@ -74,6 +74,7 @@ impl TrafficMeter {
             }
             metrics.record(format!("{name}_p99"), quantile(values, 0.99));
             metrics.record(format!("{name}_max"), quantile(values, 1.0));
+            metrics.keep_events(name, std::mem::take(values));
         }
         let last = &self.last_packet_rates;
         metrics.record_watched("packets_in_worst_s_mean", (!last.is_empty()).then_some(self.peak.0));

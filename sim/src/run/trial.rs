@@ -7,13 +7,18 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
+use serde::{Deserialize, Serialize};
+use tidings_core::detector::STALL_PERIOD;
 use tidings_core::time::Time;
 
 use super::cluster::PlannedAction;
+use super::learning::{LearningWatch, learnable_pause};
 use super::{RunOptions, Runner};
 use crate::fault::{WorldFault, pairs};
 use crate::report::panic_message;
 use crate::scenario::Scenario;
+use crate::timeline::Step;
+use crate::units::Span;
 use crate::world::report_log::ProcessCrash;
 use crate::world::{CallTier, HostIndex, World};
 
@@ -27,17 +32,23 @@ const CRASHES_APART_MIN: Duration = Duration::from_millis(400);
 /// A crash that some member does not know of after this time counts as never known to all.
 const DETECTION_MAX: Duration = Duration::from_secs(300);
 
-/// The longest time that members get to learn their stalls.
-pub(crate) const LEARNING_MAX: Duration = Duration::from_secs(120);
+/// The longest time for which the start of a cluster is followed.
+const START_MAX: Duration = Duration::from_secs(120);
 
-/// How often a trial looks whether all members know of a crash or a stall.
+/// After this many of their periods, all stall figures are zero.
+const PERIODS_TO_FORGET: u32 = 8;
+
+/// A forced fault comes up to this much later than planned, so that it meets the heartbeats in any phase.
+const FORCED_JITTER_MIN: Duration = Duration::from_secs(1);
+
+/// How often a trial looks whether all members know of a crash.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// The precision of the time in which a partition is noticed.
 const PARTITION_STEP: Duration = Duration::from_millis(10);
 
 /// The IPv4 and UDP headers of a packet.
-const HEADER_BYTES: u64 = 28;
+pub(crate) const HEADER_BYTES: u64 = 28;
 /// What a cluster key adds to a gossip datagram. The packets of streams are counted with their encryption.
 const ENCRYPTION_BYTES: u64 = 20;
 
@@ -46,17 +57,53 @@ const ENCRYPTION_BYTES: u64 = 20;
 pub(crate) struct LifeTrial {
     /// Needless ejections in the whole cluster.
     pub(crate) ejections: u64,
-    /// What a member sent, as the mean over all members.
+    pub(crate) traffic: MemberTraffic,
+}
+
+/// What a member sends in a second, as the mean over all members.
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct MemberTraffic {
+    /// UDP payload.
     pub(crate) bytes_per_s: f64,
     /// The same in whole packets.
     pub(crate) packet_bytes_per_s: f64,
+    pub(crate) packets_per_s: f64,
+}
+
+impl MemberTraffic {
+    /// By how much this exceeds `other`.
+    pub(crate) fn above(self, other: Self) -> Self {
+        self.combined(other, |own, other| (own - other).max(0.0))
+    }
+
+    /// This and a `share` of `other`.
+    pub(crate) fn plus(self, share: f64, other: Self) -> Self {
+        self.combined(other, |own, other| own + share * other)
+    }
+
+    fn combined(self, other: Self, by: impl Fn(f64, f64) -> f64) -> Self {
+        Self {
+            bytes_per_s: by(self.bytes_per_s, other.bytes_per_s),
+            packet_bytes_per_s: by(self.packet_bytes_per_s, other.packet_bytes_per_s),
+            packets_per_s: by(self.packets_per_s, other.packets_per_s),
+        }
+    }
+}
+
+/// What happens in a new cluster until its members have learnt their pauses.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct ClusterStart {
+    pub(crate) ejections: u64,
+    pub(crate) lasts: Span,
+    /// Whether they had learnt them after that time.
+    pub(crate) is_over: bool,
 }
 
 /// The parts of a trial, in their order.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TrialParts {
-    /// Nothing is measured until the members allow for a stall of this length, or [`LEARNING_MAX`] is over.
-    pub(crate) stall_to_learn: Duration,
+    /// Nothing is measured during this part of the timeline.
+    pub(crate) warm_up: Duration,
     /// How long ejections and traffic are measured.
     pub(crate) life: Option<Duration>,
     /// Up to this many random hosts fall silent, one after the other.
@@ -72,13 +119,13 @@ pub(crate) struct TrialResult {
     pub(crate) detections: Vec<Option<Duration>>,
 }
 
-/// Follows the timeline of `scenario`.
+/// Follows the timeline of `scenario`, in a cluster whose members have learnt their pauses.
 ///
 /// # Errors
 /// If the members do not join, a step is impossible, an invariant is violated, or no crash could be measured.
 pub(crate) fn run(scenario: &Scenario, seed: u64, parts: TrialParts) -> Result<TrialResult, String> {
     with_joined_cluster(scenario, seed, |runner| {
-        runner.learn_stall(parts.stall_to_learn)?;
+        runner.mature(parts.warm_up)?;
         let life = parts.life.map(|lasts| runner.measure_life(lasts)).transpose()?;
         let detections = runner.measure_crashes(parts.crashes, parts.crashes_apart)?;
         if parts.crashes > 0 && detections.is_empty() {
@@ -93,7 +140,74 @@ pub(crate) fn run(scenario: &Scenario, seed: u64, parts: TrialParts) -> Result<T
 /// # Errors
 /// As for [`run`].
 pub(crate) fn life(scenario: &Scenario, seed: u64, lasts: Duration) -> Result<LifeTrial, String> {
-    with_joined_cluster(scenario, seed, |runner| runner.measure_life(lasts))
+    with_joined_cluster(scenario, seed, |runner| {
+        runner.mature(Duration::ZERO)?;
+        runner.measure_life(lasts)
+    })
+}
+
+/// Follows the timeline in a new cluster.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn start(scenario: &Scenario, seed: u64) -> Result<ClusterStart, String> {
+    with_joined_cluster(scenario, seed, |runner| {
+        let mut learning = LearningWatch::begin(scenario, &runner.cluster.world);
+        let (begin, mut lasts) = (runner.cluster.world.now(), Duration::ZERO);
+        while !learning.observe(&runner.cluster.world) && lasts < START_MAX.min(scenario.lasts.0) {
+            lasts += Duration::from_secs(1);
+            runner.advance(begin + lasts)?;
+        }
+        let world = &runner.cluster.world;
+        Ok(ClusterStart {
+            ejections: world.report_log().ejections(),
+            lasts: Span(lasts),
+            is_over: learning.observe(world),
+        })
+    })
+}
+
+/// Adds the pauses of a repeated `step` to a steady timeline, `count` times and at least `apart`. For the stall
+/// figures, the time of the step passes between them.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn forced_pauses(
+    scenario: &Scenario,
+    seed: u64,
+    step: &Step,
+    count: u64,
+    apart: Duration,
+) -> Result<LifeTrial, String> {
+    let every = step.every.filter(|_| learnable_pause(step).is_some()).unwrap_or_default().0;
+    with_joined_cluster(scenario, seed, |runner| {
+        runner.age(&[step])?;
+        runner.measure_forced(count, apart, |runner, waited| {
+            runner.cluster.world.skip_stall_time(every.saturating_sub(waited).min(STALL_PERIOD * PERIODS_TO_FORGET));
+            let fault = runner.cluster.fault_of(step)?.expect("a pause is a fault");
+            runner.cluster.begin_fault(&fault, step)
+        })
+    })
+}
+
+/// Lets a random member lose `losses` packets in a row, `count` times and at least `apart`. Returns the ejections.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn forced_losses(
+    scenario: &Scenario,
+    seed: u64,
+    losses: u32,
+    count: u64,
+    apart: Duration,
+) -> Result<u64, String> {
+    let lose = |runner: &mut Runner<'_>, _| {
+        let world = &mut runner.cluster.world;
+        let host = world.rng().random_range(0..scenario.topology.nodes);
+        world.lose_next_packets(host, losses);
+        Ok(())
+    };
+    with_joined_cluster(scenario, seed, |runner| Ok(runner.measure_forced(count, apart, lose)?.ejections))
 }
 
 /// Splits the cluster into random halves, at a random moment `within` this time. Returns how soon all members had
@@ -104,11 +218,11 @@ pub(crate) fn life(scenario: &Scenario, seed: u64, lasts: Duration) -> Result<Li
 pub(crate) fn partition(
     scenario: &Scenario,
     seed: u64,
-    stall_to_learn: Duration,
+    warm_up: Duration,
     within: Duration,
 ) -> Result<Option<Duration>, String> {
     with_joined_cluster(scenario, seed, |runner| {
-        runner.learn_stall(stall_to_learn)?;
+        runner.mature(warm_up)?;
         let within = within.max(scenario.tuning.tuning().detector.probe_interval);
         let wait = FIRST_CRASH_AFTER + runner.cluster.world.rng().random_range(Duration::ZERO..=within);
         runner.advance(runner.cluster.world.now() + wait)?;
@@ -135,34 +249,50 @@ fn with_joined_cluster<T>(
 }
 
 impl Runner<'_> {
-    fn learn_stall(&mut self, stall: Duration) -> Result<(), String> {
-        let deadline = self.cluster.world.now() + LEARNING_MAX;
-        while self.cluster.world.now() < deadline && !self.all_allow_for(stall) {
-            self.advance(self.cluster.world.now() + LOOK_EVERY)?;
-        }
-        Ok(())
-    }
-
-    fn all_allow_for(&self, stall: Duration) -> bool {
-        let world = &self.cluster.world;
-        let allowance = |host| world.node(host)?.as_tidings()?.pause_allowance(world.report_log().start_on(host)?.0);
-        world.ground_truth().running().filter_map(|(host, _)| allowance(host)).all(|pause| pause.allowed >= stall)
+    fn mature(&mut self, warm_up: Duration) -> Result<(), String> {
+        self.age(&Vec::from_iter(self.scenario.timeline.iter().map(toml::Spanned::get_ref)))?;
+        self.advance(self.cluster.world.now() + warm_up)
     }
 
     fn measure_life(&mut self, lasts: Duration) -> Result<LifeTrial, String> {
+        self.measure(|runner| runner.advance(runner.cluster.end.min(runner.cluster.world.now() + lasts)))
+    }
+
+    /// Lets a steady timeline go on for as long as it takes. `force` gets the time since its last call.
+    fn measure_forced(
+        &mut self,
+        count: u64,
+        apart: Duration,
+        mut force: impl FnMut(&mut Self, Duration) -> Result<(), String>,
+    ) -> Result<LifeTrial, String> {
+        let jitter = FORCED_JITTER_MIN.max(self.scenario.tuning.tuning().detector.probe_interval);
+        self.cluster.end = self.cluster.world.now() + FIRST_CRASH_AFTER + (apart + jitter) * count as u32;
+        self.advance(self.cluster.world.now() + FIRST_CRASH_AFTER)?;
+        self.measure(|runner| {
+            let mut wait = Duration::ZERO;
+            for _ in 0..count {
+                force(runner, wait)?;
+                wait = apart + runner.cluster.world.rng().random_range(Duration::ZERO..jitter);
+                runner.advance(runner.cluster.world.now() + wait)?;
+            }
+            Ok(())
+        })
+    }
+
+    fn measure(&mut self, live: impl FnOnce(&mut Self) -> Result<(), String>) -> Result<LifeTrial, String> {
         let world = &self.cluster.world;
-        let traffic = world.traffic();
-        let ejections = world.report_log().ejections();
-        self.advance(self.cluster.end.min(world.now() + lasts))?;
+        let (begin, traffic, ejections) = (world.now(), world.traffic(), world.report_log().ejections());
+        live(self)?;
         let world = &self.cluster.world;
-        let member_s = world.host_count() as f64 * lasts.as_secs_f64();
+        let member_s = world.host_count() as f64 * world.now().since(begin).as_secs_f64();
         let sent = world.traffic() - traffic;
         let packet_bytes = sent.bytes() + sent.packets() * HEADER_BYTES + sent.datagrams * ENCRYPTION_BYTES;
-        Ok(LifeTrial {
-            ejections: world.report_log().ejections() - ejections,
+        let traffic = MemberTraffic {
             bytes_per_s: sent.bytes() as f64 / member_s,
             packet_bytes_per_s: packet_bytes as f64 / member_s,
-        })
+            packets_per_s: sent.packets() as f64 / member_s,
+        };
+        Ok(LifeTrial { ejections: world.report_log().ejections() - ejections, traffic })
     }
 
     fn measure_crashes(&mut self, count: usize, apart: Duration) -> Result<Vec<Option<Duration>>, String> {

@@ -96,9 +96,7 @@ impl ViewSampler {
         let hours = self.node_s / 3_600.0;
         metrics.record_watched("wrong_view_node_s", (hours > 0.0).then_some(self.wrong_view_node_s));
         metrics.record_watched("partition_node_s", (hours > 0.0).then_some(self.partition_node_s));
-        if hours > 0.0 {
-            metrics.record("false_downs_per_node_hour", world.report_log().downs().wrong as f64 / hours);
-        }
+        metrics.record_rate("false_downs_per_node_hour", world.report_log().downs().wrong, hours);
     }
 }
 

@@ -1,19 +1,20 @@
 //! The answer of `tune`, as it is written to a file.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tidings_core::detector::STALL_FIGURE_MAX;
 use tidings_core::node::Tuning;
 use tidings_core::settings::SETTINGS;
 
 use super::calls::CallModel;
-use super::figures::TimingFigures;
-use super::measure::first_pauses;
+use super::figures::{TimingFigures, WishVerdict};
 use super::search::TuneQuestion;
 use super::settings::{PauseSettings, TunedSettings};
 use super::small_cluster::smaller;
 use super::timing::ProbeTiming;
 use super::wishes::{Wish, WishLimits};
 use crate::link::Network;
+use crate::run::trial::ClusterStart;
 use crate::units::Span;
 
 /// A longer round trip leads to another region. The zones of one region are a few milliseconds apart.
@@ -25,6 +26,12 @@ pub struct TuneAdvice {
     /// The version of the file's format.
     format: u32,
     pub(crate) verdict: SearchResult,
+    /// What the runs of the answer prove about each wish.
+    #[serde(default)]
+    pub(crate) verdicts: BTreeMap<Wish, WishVerdict>,
+    /// What happens in a new cluster with the answer, if its members have pauses to learn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    start: Option<ClusterStart>,
     /// The settings of the answer, each with its name: the interval, the timeout, and others that are not the default.
     pub(crate) answer: Vec<(String, String)>,
     pub(crate) wishes: WishLimits,
@@ -58,7 +65,7 @@ pub(super) enum SearchLimit {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum SearchResult {
-    /// The answer meets all wishes.
+    /// The answer misses no wish. It may not be shown to meet that for ejections.
     Fits,
     /// Only in files until 0.1.4: settings meet all wishes, but cost calls. The answer is the settings in use.
     CostsCalls,
@@ -108,7 +115,10 @@ impl AdviceRow {
 
 impl TuneAdvice {
     /// The version of the format. Files of the releases 0.1.0 and 0.1.1 have none.
-    const FORMAT: u32 = 2;
+    const FORMAT: u32 = 3;
+
+    /// In this format, the budget was one for UDP payload, and every pause counted as a member's first.
+    const FORMAT_UNTIL_0_1_6: u32 = 2;
 
     pub(super) fn new(
         question: &TuneQuestion,
@@ -120,7 +130,6 @@ impl TuneAdvice {
         let scenario = answer.scenario(&question.scenario);
         let mut notes = Vec::from_iter(far_regions(&question.scenario.network()));
         notes.extend(about_smaller_cluster(question));
-        notes.extend(about_first_pauses(question, &candidates));
         if question.scenario.tuning.has_detect_within() {
             notes.push(
                 "These settings replace detect_within. Remove it if you use them, or a member may refuse to start."
@@ -137,6 +146,8 @@ impl TuneAdvice {
         Self {
             format: Self::FORMAT,
             verdict,
+            verdicts: BTreeMap::new(),
+            start: None,
             answer: named.map(|setting| (setting.name.to_owned(), setting.value(&tuning).to_string())).collect(),
             wishes: question.limits(),
             call_model: question.call_model(),
@@ -148,6 +159,27 @@ impl TuneAdvice {
             limit: None,
             is_ranked: question.ranking.is_some(),
         }
+        .with_verdicts()
+    }
+
+    fn with_verdicts(self) -> Self {
+        let verdict = |wish| (wish, self.answer_row().figures.verdict(wish, &self.wishes));
+        Self { verdicts: self.wishes.stated().map(verdict).collect(), ..self }
+    }
+
+    /// Adds what the settings of the answer do not cause: the ejections of a new cluster, and the instances' traffic.
+    pub(super) fn with_causes(mut self, start: Option<ClusterStart>, of_instances: f64) -> Self {
+        let all = self.answer_row().figures.seen(Wish::Traffic);
+        let traffic = (of_instances > all / 2.0).then(|| {
+            format!(
+                "Instances and their changes cause {} of the {}, and no heartbeat setting lowers that. Change them \
+                 less often, make them smaller, or raise --budget.",
+                Wish::Traffic.written(of_instances.min(all)),
+                Wish::Traffic.written(all)
+            )
+        });
+        self.notes.splice(0..0, traffic.into_iter().chain(start.and_then(about_start)));
+        Self { start, ..self }
     }
 
     pub(super) fn with_limit(self, limit: Option<SearchLimit>) -> Self {
@@ -157,21 +189,22 @@ impl TuneAdvice {
     /// Reads the JSON of `tune --out`. `Ok(None)` if it is another kind of result.
     pub(crate) fn from_json(json: &serde_json::Value) -> Result<Option<Self>, String> {
         let Some(format) = json.get("verdict").and(json.get("format")) else { return Ok(None) };
-        if *format != Self::FORMAT {
+        if *format != Self::FORMAT && *format != Self::FORMAT_UNTIL_0_1_6 {
             return Err(format!("the file has format {format}, and this build reads {}; upgrade it", Self::FORMAT));
         }
         let mut advice = Self::deserialize(json).map_err(|error| error.to_string())?;
         advice.candidates.sort_by_key(AdviceRow::settings);
         for row in &mut advice.candidates {
+            row.figures.is_of_format_2 = advice.format == Self::FORMAT_UNTIL_0_1_6;
             row.failed_calls_per_day = advice.call_model.failed_per_day(&row.figures);
         }
         if !advice.candidates.iter().any(|row| row.is_answer) {
             return Err("no candidate is marked with is_answer; write the file again with tune --out".to_owned());
         }
-        Ok(Some(advice))
+        Ok(Some(advice.with_verdicts()))
     }
 
-    /// Whether the answer meets all wishes.
+    /// Whether the answer misses no wish.
     pub fn fits(&self) -> bool {
         self.verdict == SearchResult::Fits
     }
@@ -205,14 +238,14 @@ fn about_smaller_cluster(question: &TuneQuestion) -> Option<String> {
     ))
 }
 
-/// Explains why a running cluster may show fewer ejections than the row of the settings in use.
-fn about_first_pauses(question: &TuneQuestion, rows: &[AdviceRow]) -> Option<String> {
-    let pause = first_pauses(&question.scenario).filter(|length| *length <= STALL_FIGURE_MAX).max().map(Span)?;
-    rows.iter().any(|row| row.is_in_use && row.figures.seen(Wish::Ejections) > 0.0).then(|| {
+fn about_start(ClusterStart { ejections, lasts, is_over }: ClusterStart) -> Option<String> {
+    let until =
+        if is_over { "until its members had learnt their pauses" } else { "and its members were still learning" };
+    (ejections > 0).then(|| {
         format!(
-            "Every pause counts as a member's first, as in a new cluster or when pauses are rare. Members learn \
-             frequent pauses of {pause}, and then have fewer ejections and failed calls than shown. With \
-             machine_pause, they also tolerate the first one."
+            "Ejections in the first {} s of a new cluster, {until}: {ejections}. The rate leaves these out. A \
+             machine_pause as long as the pauses avoids them.",
+            lasts.0.as_secs()
         )
     })
 }

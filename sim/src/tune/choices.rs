@@ -47,9 +47,10 @@ impl TuneAdvice {
 
     /// The flags with which a row would meet the wishes that it misses. `None` if it misses none, or no value would do.
     pub(super) fn relaxed_for(&self, row: &AdviceRow) -> Option<String> {
-        let missed = self.wishes.stated().filter(|wish| row.figures.proven(*wish) > self.wishes.limit(*wish));
-        let measured =
-            |wish| if wish == Wish::Ejections { row.figures.ejections_at_most() } else { row.figures.proven(wish) };
+        let missed = self.wishes.stated().filter(|wish| row.figures.against_wish(*wish) > self.wishes.limit(*wish));
+        let measured = |wish| {
+            if wish == Wish::Ejections { row.figures.ejections_at_most() } else { row.figures.against_wish(wish) }
+        };
         let flags: Option<Vec<_>> = missed.map(|wish| wish.as_flag(measured(wish) * RELAXED_MARGIN)).collect();
         flags.filter(|flags| !flags.is_empty()).map(|flags| flags.join(" "))
     }

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::rare_pauses::RarePauseFigures;
+use super::forced_losses::ForcedLossFigures;
+use super::forced_pauses::ForcedPauseFigures;
 use super::wishes::{HOURS_PER_MONTH, Wish, WishLimits};
-use crate::run::trial::LifeTrial;
+use crate::run::trial::MemberTraffic;
+use crate::statistics::{count_above, count_below, quantile_above, quantile_below, sorted};
 
 /// Number of crashes from which the 99th percentile is stated. If more than one crash in a hundred were slower than the
 /// slowest of these, it would have shown with a probability of 95 % (1 - 0.99^300).
@@ -17,6 +19,15 @@ pub(super) const PARTITIONS_FOR_P95: usize = 60;
 
 /// The slowest crash counts as an outlier, and a further one in this many.
 const CRASHES_PER_OUTLIER: usize = 50;
+
+/// What the runs prove about a wish, with 95 % confidence.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum WishVerdict {
+    Met,
+    NotMet,
+    NotShown,
+}
 
 /// What the runs with one interval and timeout gave.
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
@@ -30,20 +41,30 @@ pub(crate) struct TimingFigures {
     pub(crate) detect_slowest_ms: Option<f64>,
     /// The time that the 99th percentile is below, with 95 % confidence, if there were enough crashes.
     pub(crate) detect_p99_below_ms: Option<f64>,
+    /// The time that it reaches, with the same confidence; `None` for never. Files of format 2 lack it.
+    #[serde(default)]
+    detect_p99_above_ms: Option<f64>,
     /// For each partition, the milliseconds until all members had noticed it, or `None` if some never did.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) partitions_ms: Vec<Option<f64>>,
-    /// Without those of `rare_pauses`.
+    /// Without those of `forced_pauses` and `forced_losses`.
     pub(crate) ejections: u64,
     /// The time in which they were counted. An hour of a cluster with half of the members counts as half an hour.
     pub(crate) hours: f64,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) rare_pauses: Vec<RarePauseFigures>,
-    /// The mean over all members, in the run in which it was highest.
+    #[serde(default, alias = "rare_pauses", skip_serializing_if = "Vec::is_empty")]
+    pub(super) forced_pauses: Vec<ForcedPauseFigures>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) forced_losses: Option<ForcedLossFigures>,
+    /// UDP payload: the mean over all members, in the run in which it was highest.
     pub(crate) bytes_per_s: f64,
     /// The same in whole packets, with headers and encryption. Files until 0.1.5 lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) packet_bytes_per_s: Option<f64>,
+    #[serde(skip)]
+    pub(super) packets_per_s: f64,
+    /// In such a file, the wish for traffic is about the payload.
+    #[serde(skip)]
+    pub(super) is_of_format_2: bool,
     /// Why a run with these settings did not reach its end.
     pub(crate) broken: Option<String>,
 }
@@ -55,10 +76,10 @@ impl TimingFigures {
             Wish::Detection if self.crashes == 0 => 0.0,
             Wish::Detection => self.detect_slowest_ms.unwrap_or(f64::INFINITY),
             Wish::Ejections => {
-                let of_rare = self.rare_pauses.iter().map(RarePauseFigures::ejections_per_month);
-                of_rare.fold(self.counted_ejections_per_month(), |sum, one| sum + one)
+                let of_pauses = self.forced_pauses.iter().map(ForcedPauseFigures::ejections_per_month);
+                of_pauses.fold(self.counted_ejections_per_month(), |sum, one| sum + one)
             }
-            Wish::Traffic => self.bytes_per_s,
+            Wish::Traffic => self.packet_bytes_per_s.filter(|_| !self.is_of_format_2).unwrap_or(self.bytes_per_s),
             Wish::Partition => self.partition_times_ms().fold(0.0, f64::max),
         }
     }
@@ -82,14 +103,13 @@ impl TimingFigures {
     }
 
     fn slowest_without(&self, outliers: usize) -> f64 {
-        let mut slowest_first = self.detections_ms.clone();
-        slowest_first.sort_unstable_by(|one, other| other.total_cmp(one));
-        slowest_first.get(outliers).copied().unwrap_or(0.0)
+        sorted(self.detections_ms.iter().copied()).into_iter().nth_back(outliers).unwrap_or(0.0)
     }
 
-    /// Whether `wishes` are met, or only so few crashes were late that further ones may prove the percentile.
+    /// Whether `wishes` are met, or further runs may show that: few crashes were late, or few members ejected.
     pub(super) fn is_promising(&self, wishes: &WishLimits) -> bool {
-        self.meets(&wishes.with_limit(Wish::Detection, f64::MAX))
+        self.meets(&wishes.with_limit(Wish::Detection, f64::MAX).with_limit(Wish::Ejections, f64::MAX))
+            && self.ejections_above() <= wishes.limit(Wish::Ejections)
             && self.slowest_without(self.crashes.max(CRASHES_FOR_P99) / 100) <= wishes.limit(Wish::Detection)
     }
 
@@ -99,21 +119,60 @@ impl TimingFigures {
         self.crashes >= CRASHES_FOR_P99 && (partitions == 0 || partitions >= PARTITIONS_FOR_P95)
     }
 
-    /// The rate per month that the true one is below, with 95 % confidence, without the ejections by rare pauses.
-    pub(crate) fn ejections_below(&self) -> f64 {
-        mean_below(self.ejections as f64) / self.hours * HOURS_PER_MONTH
+    /// The upper limit for the ejections in a month that `forced_pauses` do not cause.
+    pub(super) fn other_ejections_below(&self) -> f64 {
+        let counted = count_below(self.ejections) / self.hours * HOURS_PER_MONTH;
+        self.limit_by_forced_losses().map_or(counted, |forced| forced.min(counted))
     }
 
-    /// The sum of the upper limits for those causes of ejections that had any.
+    pub(super) fn limit_by_forced_losses(&self) -> Option<f64> {
+        self.forced_losses.filter(|_| self.ejections == 0)?.ejections_below()
+    }
+
+    /// The sum of the upper limits of all causes of ejections.
+    pub(super) fn ejections_below(&self) -> f64 {
+        self.forced_pauses.iter().map(ForcedPauseFigures::ejections_below).sum::<f64>() + self.other_ejections_below()
+    }
+
+    /// The sum of their lower limits.
+    pub(super) fn ejections_above(&self) -> f64 {
+        let counted = if self.ejections == 0 { 0.0 } else { count_above(self.ejections) / self.hours };
+        self.forced_pauses.iter().map(ForcedPauseFigures::ejections_above).sum::<f64>() + counted * HOURS_PER_MONTH
+    }
+
+    /// The sum of the upper limits for those causes that had any ejection.
     pub(super) fn ejections_at_most(&self) -> f64 {
-        let counted = if self.ejections > 0 { self.ejections_below() } else { 0.0 };
-        let ejecting = self.rare_pauses.iter().filter(|pauses| pauses.ejections > 0);
-        ejecting.map(RarePauseFigures::ejections_below).fold(counted, |sum, one| sum + one)
+        let counted = if self.ejections > 0 { self.other_ejections_below() } else { 0.0 };
+        let ejecting = self.forced_pauses.iter().filter(|pauses| pauses.ejections > 0);
+        ejecting.map(ForcedPauseFigures::ejections_below).fold(counted, |sum, one| sum + one)
     }
 
-    /// The value that counts against a wish. Ejections count with their upper limit once they are confirmed. Runs
-    /// without any meet every wish, because no simulation is long enough to prove a rate such as one in a month.
-    pub(crate) fn proven(&self, wish: Wish) -> f64 {
+    /// The lower and the upper limit that the runs prove.
+    pub(super) fn limits(&self, wish: Wish) -> (f64, f64) {
+        let (above, below) = match wish {
+            Wish::Detection if self.is_of_format_2 => (Some(self.against_wish(wish)), self.detect_p99_below_ms),
+            Wish::Detection => (Some(self.detect_p99_above_ms.unwrap_or(f64::INFINITY)), self.detect_p99_below_ms),
+            Wish::Ejections => (Some(self.ejections_above()), Some(self.ejections_below())),
+            Wish::Traffic => (Some(self.seen(wish)), Some(self.seen(wish))),
+            Wish::Partition => {
+                let times = sorted(self.partition_times_ms());
+                (quantile_above(&times, 0.95), quantile_below(&times, 0.95))
+            }
+        };
+        (above.unwrap_or(0.0), below.unwrap_or(f64::INFINITY))
+    }
+
+    pub(crate) fn verdict(&self, wish: Wish, wishes: &WishLimits) -> WishVerdict {
+        match self.limits(wish) {
+            (_, below) if below <= wishes.limit(wish) => WishVerdict::Met,
+            (above, _) if above > wishes.limit(wish) => WishVerdict::NotMet,
+            _ => WishVerdict::NotShown,
+        }
+    }
+
+    /// The value by which the search judges settings. Once they are confirmed, each cause that has ejected a member
+    /// counts with its upper limit. The others count as zero, because most could never be shown to meet a wish.
+    pub(crate) fn against_wish(&self, wish: Wish) -> f64 {
         match wish {
             Wish::Detection => self.detect_p99_below_ms.unwrap_or_else(|| self.seen(wish)),
             Wish::Ejections if self.has_percentile() => self.ejections_at_most(),
@@ -122,7 +181,7 @@ impl TimingFigures {
     }
 
     pub(crate) fn meets(&self, wishes: &WishLimits) -> bool {
-        self.broken.is_none() && wishes.stated().all(|wish| self.proven(wish) <= wishes.limit(wish))
+        self.broken.is_none() && wishes.stated().all(|wish| self.against_wish(wish) <= wishes.limit(wish))
     }
 
     /// Adds the runs of another measurement of the same settings.
@@ -131,24 +190,27 @@ impl TimingFigures {
         self.partitions_ms.extend(&other.partitions_ms);
         self.ejections += other.ejections;
         self.hours += other.hours;
-        for (index, theirs) in other.rare_pauses.iter().enumerate() {
-            match self.rare_pauses.get_mut(index) {
+        self.forced_losses = self.forced_losses.or(other.forced_losses);
+        for (index, theirs) in other.forced_pauses.iter().enumerate() {
+            match self.forced_pauses.get_mut(index) {
                 Some(ours) => {
                     ours.simulated += theirs.simulated;
                     ours.ejections += theirs.ejections;
                 }
-                None => self.rare_pauses.push(*theirs),
+                None => self.forced_pauses.push(*theirs),
             }
         }
-        if other.bytes_per_s > self.bytes_per_s {
+        if other.packet_bytes_per_s > self.packet_bytes_per_s {
             self.bytes_per_s = other.bytes_per_s;
             self.packet_bytes_per_s = other.packet_bytes_per_s;
+            self.packets_per_s = other.packets_per_s;
         }
     }
 
-    pub(super) const fn set_traffic(&mut self, life: &LifeTrial) {
-        self.bytes_per_s = life.bytes_per_s;
-        self.packet_bytes_per_s = Some(life.packet_bytes_per_s);
+    pub(super) const fn set_traffic(&mut self, traffic: MemberTraffic) {
+        self.bytes_per_s = traffic.bytes_per_s;
+        self.packet_bytes_per_s = Some(traffic.packet_bytes_per_s);
+        self.packets_per_s = traffic.packets_per_s;
     }
 
     pub(super) fn add_detections(&mut self, times: Vec<Option<Duration>>) {
@@ -162,17 +224,10 @@ impl TimingFigures {
         let finite = |ms: f64| ms.is_finite().then_some(ms);
         self.detect_mean_ms = finite(self.detections_ms.iter().sum::<f64>() / self.crashes as f64);
         self.detect_slowest_ms = finite(self.detections_ms.iter().copied().fold(0.0, f64::max));
-        let is_below_one_percent = |late: &usize| mean_below(*late as f64) * 100.0 <= self.crashes as f64;
-        let outliers = (0..self.crashes).take_while(is_below_one_percent).last();
-        self.detect_p99_below_ms = self.detect_slowest_ms.and(outliers).map(|count| self.slowest_without(count));
+        let times = sorted(self.detections_ms.iter().copied());
+        self.detect_p99_below_ms = self.detect_slowest_ms.and(quantile_below(&times, 0.99));
+        self.detect_p99_above_ms = finite(quantile_above(&times, 0.99).unwrap_or(0.0));
     }
-}
-
-/// The upper limit for the mean of a Poisson distribution that gave `count`, with 95 % confidence, as approximated by
-/// Wilson and Hilferty (1931).
-pub(super) fn mean_below(count: f64) -> f64 {
-    let count = count + 1.0;
-    count * (1.0 - 1.0 / (9.0 * count) + 1.645 / (3.0 * count.sqrt())).powi(3)
 }
 
 #[cfg(test)]
@@ -181,11 +236,18 @@ mod tests {
     use crate::tune::TuneRequirements;
 
     #[test]
-    fn the_upper_limit_of_a_rate_is_that_of_the_tables() {
-        for (ejections, mean) in [(0, 3.0), (1, 4.74), (10, 16.96)] {
-            let figures = TimingFigures { ejections, hours: HOURS_PER_MONTH, ..TimingFigures::default() };
-            assert!((figures.ejections_below() / mean - 1.0).abs() < 0.02, "{}", figures.ejections_below());
-        }
+    fn a_wish_for_ejections_is_met_only_if_the_limits_of_all_causes_together_meet_it() {
+        let required = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 5.0, bytes_per_s: 1e3 };
+        let verdict = |months: f64, simulated, ejections| {
+            let lasts = crate::units::Span::from_secs(2);
+            let pauses = ForcedPauseFigures { lasts, per_month: 1e3, simulated, ejections, members: Some(1) };
+            let hours = months * HOURS_PER_MONTH;
+            let figures = TimingFigures { hours, forced_pauses: vec![pauses], ..TimingFigures::default() };
+            figures.verdict(Wish::Ejections, &WishLimits { required, partition_p95_ms: None })
+        };
+        assert_eq!(verdict(3.0, 1_000, 0), WishVerdict::Met);
+        assert_eq!([verdict(1.0, 1_000, 0), verdict(3.0, 60, 0), verdict(3.0, 60, 1)], [WishVerdict::NotShown; 3]);
+        assert_eq!(verdict(3.0, 60, 2), WishVerdict::NotMet);
     }
 
     #[test]
@@ -203,7 +265,7 @@ mod tests {
     fn one_slow_crash_counts_against_its_settings_only() {
         let mut figures = TimingFigures::default();
         figures.add_detections([1, 200, 2, 1].map(|secs| Some(Duration::from_secs(secs))).to_vec());
-        assert_eq!((figures.proven(Wish::Detection), figures.detection_without_outliers()), (200e3, 2e3));
+        assert_eq!((figures.against_wish(Wish::Detection), figures.detection_without_outliers()), (200e3, 2e3));
     }
 
     #[test]

@@ -6,26 +6,29 @@ use std::time::Duration;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
-use tidings_core::detector::{DetectorMechanism, STALL_FIGURE_MAX};
 use toml::Spanned;
 
 use super::figures::{CRASHES_FOR_P99, PARTITIONS_FOR_P95, TimingFigures};
-use super::rare_pauses::{RarePauseFigures, RarePauseRun, take_rare};
+use super::forced_pauses::{ForcedPauses, take_forced};
 use super::small_cluster::{smaller, without_join};
-use super::wishes::WishLimits;
-use super::world::{PauseKind, is_steady};
-use crate::run::trial::{self, FIRST_CRASH_AFTER, LEARNING_MAX, LifeTrial, TrialParts};
+use super::wishes::{Wish, WishLimits};
+use super::world::{is_steady, paused_at_random};
+use crate::run::learning::pauses_to_learn;
+use crate::run::trial::{self, ClusterStart, FIRST_CRASH_AFTER, MemberTraffic, TrialParts};
 use crate::scenario::Scenario;
+use crate::timeline::Step;
 use crate::units::Span;
 
 /// Number of crashes in the first measurement of each setting.
 const SURVEY_CRASHES: usize = 30;
 /// The same for partitions.
 const SURVEY_PARTITIONS: usize = 6;
-/// The same for each kind of rare pauses.
-const SURVEY_PAUSES: u32 = 30;
-/// The number of rare pauses in each measurement of a confirmation.
-const CONFIRMATION_PAUSES: u32 = 60;
+/// The same for each kind of forced pauses, also in each measurement of a confirmation. Its stopping rule adds more.
+const SURVEY_PAUSES: f64 = 30.0;
+
+/// Members that pause more often than this are throttled. They detect crashes later once they have run for a while.
+const THROTTLED_EVERY: Duration = Duration::from_secs(30);
+const THROTTLED_WARM_UP: Duration = Duration::from_secs(60);
 
 /// How long the traffic of the whole cluster is measured, if the ejections are counted in a smaller one.
 const WHOLE_TRAFFIC_FOR: Duration = Duration::from_secs(60);
@@ -61,28 +64,19 @@ const RUNS_PER_BATCH_MIN: usize = 2;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TrialEffort {
     /// Number of measurements of ejections and traffic.
-    lives: usize,
+    pub(super) lives: usize,
     /// The least that each of them simulates: members times seconds.
     member_s: f64,
-    /// How many pauses of each rare kind each of them has.
-    rare_pauses: u32,
     crashes: usize,
     /// Whether crashes and partitions happen among all members, even if a smaller cluster would do for the rest.
     has_all_members: bool,
-    first_seed: u64,
+    pub(super) first_seed: u64,
 }
 
 impl TrialEffort {
     /// The first, quick measurement of a setting.
     pub(super) const fn survey(first_seed: u64) -> Self {
-        Self {
-            lives: 1,
-            member_s: SURVEY_MEMBER_S,
-            rare_pauses: SURVEY_PAUSES,
-            crashes: SURVEY_CRASHES,
-            has_all_members: false,
-            first_seed,
-        }
+        Self { lives: 1, member_s: SURVEY_MEMBER_S, crashes: SURVEY_CRASHES, has_all_members: false, first_seed }
     }
 
     /// A quick measurement of a setting with which the answer is compared.
@@ -92,14 +86,7 @@ impl TrialEffort {
 
     /// The measurement that an answer rests on.
     pub(super) const fn confirmation(first_seed: u64, lives: usize) -> Self {
-        Self {
-            lives,
-            member_s: CONFIRMATION_MEMBER_S,
-            rare_pauses: CONFIRMATION_PAUSES,
-            crashes: CRASHES_FOR_P99,
-            has_all_members: true,
-            first_seed,
-        }
+        Self { lives, member_s: CONFIRMATION_MEMBER_S, crashes: CRASHES_FOR_P99, has_all_members: true, first_seed }
     }
 }
 
@@ -113,20 +100,22 @@ pub(super) trait TrialObserver: Sync {
 
 /// The runs of one measurement.
 pub(super) struct TrialPlan {
-    effort: TrialEffort,
+    pub(super) effort: TrialEffort,
     /// The scenario in which ejections and traffic are measured, and how often it is run.
-    life: Scenario,
+    pub(super) life: Scenario,
     life_runs: usize,
     /// The share of the user's members that `life` has.
-    share_of_members: f64,
+    pub(super) share_of_members: f64,
     /// For the pauses that `life` lacks.
-    rare_pauses: Vec<RarePauseRun>,
+    pub(super) forced: Vec<ForcedPauses>,
     /// The scenario to which crashes are added.
     crashes: Scenario,
-    is_steady: bool,
+    pub(super) is_steady: bool,
+    /// What the user's members send beside the simulated ones.
+    further_traffic: MemberTraffic,
 }
 
-/// One run, or for ejections one with frequent pauses and one for each rare kind.
+/// One run, or for ejections one with frequent pauses and one for each forced kind.
 #[derive(Clone, Copy)]
 enum PlannedRun {
     Life,
@@ -138,23 +127,19 @@ enum PlannedRun {
 }
 
 impl TrialPlan {
-    pub(super) fn new(scenario: &Scenario, effort: TrialEffort) -> Self {
+    pub(super) fn new(scenario: &Scenario, effort: TrialEffort, further_traffic: MemberTraffic) -> Self {
         let is_steady = is_steady(scenario);
         let mut life = without_join(smaller(scenario).unwrap_or_else(|| scenario.clone()));
-        // Crashes are measured with stall figures, because these delay the detection.
         let crashes = if effort.has_all_members { without_join(scenario.clone()) } else { life.clone() };
-        if first_pauses(scenario).next().is_some() {
-            ignore_stall_figures(&mut life);
-        }
         let share_of_members = life.topology.nodes as f64 / scenario.topology.nodes as f64;
-        let mut rare_pauses = Vec::new();
+        let mut forced = Vec::new();
         if is_steady {
-            rare_pauses = take_rare(&mut life, share_of_members, effort.rare_pauses);
+            forced = take_forced(&mut life, share_of_members);
             life.lasts = steady_life(&life, effort.member_s);
         }
         let member_s = life.topology.nodes as f64 * life.lasts.0.as_secs_f64();
         let life_runs = effort.lives * (effort.member_s / member_s).round().clamp(1.0, LIFE_RUNS_MAX) as usize;
-        Self { effort, life, life_runs, share_of_members, rare_pauses, crashes, is_steady }
+        Self { effort, life, life_runs, share_of_members, forced, crashes, is_steady, further_traffic }
     }
 
     /// Makes the runs, on all cores. Stops early once `wishes` are not met. `None` if the time was up before the end.
@@ -179,7 +164,9 @@ impl TrialPlan {
             if figures.broken.is_some() || wishes.is_some_and(|wishes| !figures.is_promising(wishes)) {
                 break;
             }
-            if figures.crashes == crashes_wanted && wishes.is_some_and(|wishes| !figures.meets(wishes)) {
+            let is_detection_open =
+                |wishes: &WishLimits| figures.against_wish(Wish::Detection) > wishes.limit(Wish::Detection);
+            if figures.crashes == crashes_wanted && wishes.is_some_and(is_detection_open) {
                 crashes_wanted = (crashes_wanted * 2).min(CRASHES_MAX);
             }
         }
@@ -189,11 +176,10 @@ impl TrialPlan {
     /// Adds partitions to `figures`: enough for a percentile if the crashes have one. `None` if the time was up.
     pub(super) fn measure_partitions(&self, figures: &mut TimingFigures, observer: &dyn TrialObserver) -> Option<()> {
         let count = if figures.has_percentile() { PARTITIONS_FOR_P95 } else { SURVEY_PARTITIONS };
-        let stall = stall_to_learn(&self.crashes).unwrap_or_default();
         let run = |index: usize| {
             let seed = self.effort.first_seed.wrapping_add(index as u64);
             let scenario = self.for_run(&self.crashes, seed);
-            (!observer.is_over()).then(|| trial::partition(&scenario, seed, stall, self.faults_spread_over()))
+            (!observer.is_over()).then(|| trial::partition(&scenario, seed, self.warm_up(), self.faults_spread_over()))
         };
         for result in (0..count).into_par_iter().map(run).collect::<Option<Vec<_>>>()? {
             match result {
@@ -202,6 +188,25 @@ impl TrialPlan {
             }
         }
         Some(())
+    }
+
+    /// Counts the ejections of a new cluster. `None` if it has no pauses to learn.
+    pub(super) fn measure_start(&self) -> Result<Option<ClusterStart>, String> {
+        let seed = self.effort.first_seed;
+        let small = smaller(&self.crashes).unwrap_or_else(|| self.crashes.clone());
+        let has_start = !pauses_to_learn(&small).is_empty();
+        let start = has_start.then(|| trial::start(&self.for_run(&small, seed), seed)).transpose()?;
+        let scaled = |ejections: u64| (ejections as f64 / self.share_of_members).round() as u64;
+        Ok(start.map(|start| ClusterStart { ejections: scaled(start.ejections), ..start }))
+    }
+
+    fn warm_up(&self) -> Duration {
+        let throttles = |step: &Step| {
+            let turns = paused_at_random(step).map_or(1.0, |each| self.crashes.topology.nodes as f64 / each as f64);
+            step.every.is_some_and(|every| every.0.mul_f64(turns) < THROTTLED_EVERY)
+        };
+        let is_throttled = self.is_steady && self.crashes.timeline.iter().map(Spanned::get_ref).any(throttles);
+        if is_throttled { THROTTLED_WARM_UP } else { Duration::ZERO }
     }
 
     /// The added faults are spread over a timeline that is not the same at all times.
@@ -215,7 +220,7 @@ impl TrialPlan {
         let each = (self.crashes.topology.nodes / MEMBERS_PER_CRASH).clamp(1, CRASHES_FOR_P99 / RUNS_PER_BATCH_MIN);
         let in_batch = left.min((CRASHES_FOR_P99 / BATCHES).max(each * RUNS_PER_BATCH_MIN));
         // Each ejection costs every member a datagram, so their traffic grows with the cluster.
-        let needs_traffic = done == 0 && self.effort.has_all_members && self.share_of_members < 1.0;
+        let needs_traffic = done == 0 && lives > 0 && self.effort.has_all_members && self.share_of_members < 1.0;
         let crashes = (0..in_batch).step_by(each).map(move |planned| PlannedRun::Crashes {
             count: (left - planned).min(each),
             traffic_for: (needs_traffic && planned == 0).then_some(WHOLE_TRAFFIC_FOR),
@@ -236,25 +241,29 @@ impl TrialPlan {
     }
 
     fn run_life(&self, seed: u64) -> Result<TimingFigures, String> {
+        let (mut figures, unforced) = self.run_unforced(seed)?;
+        let mut traffic = unforced.plus(1.0, self.further_traffic);
+        for forced in &self.forced {
+            let (of_pauses, life) = forced.run((forced.member_s() * SURVEY_PAUSES).min(LIFE_MEMBER_S_MAX), seed)?;
+            figures.forced_pauses.push(of_pauses);
+            traffic = traffic.plus(forced.true_share(), life.traffic.above(unforced));
+        }
+        figures.set_traffic(traffic);
+        Ok(figures)
+    }
+
+    /// The ejections and the traffic without the forced pauses.
+    pub(super) fn run_unforced(&self, seed: u64) -> Result<(TimingFigures, MemberTraffic), String> {
         let life = trial::life(&self.for_run(&self.life, seed), seed, self.life.lasts.0)?;
         let mut figures = TimingFigures::default();
         figures.ejections = life.ejections;
         figures.hours = self.life.lasts.0.as_secs_f64() / 3_600.0 * self.share_of_members;
-        let mut traffic = life;
-        for rare in &self.rare_pauses {
-            let with_pauses = trial::life(&rare.scenario, seed, rare.scenario.lasts.0)?;
-            figures.rare_pauses.push(RarePauseFigures { ejections: with_pauses.ejections, ..rare.figures });
-            let added = |of: fn(&LifeTrial) -> f64| (of(&with_pauses) - of(&life)).max(0.0) * rare.true_share;
-            traffic.bytes_per_s += added(|trial| trial.bytes_per_s);
-            traffic.packet_bytes_per_s += added(|trial| trial.packet_bytes_per_s);
-        }
-        figures.set_traffic(&traffic);
-        Ok(figures)
+        Ok((figures, life.traffic))
     }
 
     fn run_crashes(&self, count: usize, traffic_for: Option<Duration>, seed: u64) -> Result<TimingFigures, String> {
         let parts = TrialParts {
-            stall_to_learn: stall_to_learn(&self.crashes).unwrap_or_default(),
+            warm_up: self.warm_up(),
             life: traffic_for,
             crashes: count,
             crashes_apart: self.faults_spread_over().div_f64(count as f64),
@@ -262,7 +271,7 @@ impl TrialPlan {
         let result = trial::run(&self.for_run(&self.crashes, seed), seed, parts)?;
         let mut figures = TimingFigures::default();
         figures.add_detections(result.detections);
-        result.life.inspect(|life| figures.set_traffic(life));
+        result.life.inspect(|life| figures.set_traffic(life.traffic.plus(1.0, self.further_traffic)));
         Ok(figures)
     }
 
@@ -276,38 +285,12 @@ impl TrialPlan {
     }
 }
 
-/// The lengths of the pauses that the settings do not cover, and that get more time once a member has measured one.
-pub(super) fn first_pauses(scenario: &Scenario) -> impl Iterator<Item = Duration> {
-    let settings = scenario.tuning.tuning().detector;
-    let of_processes = PauseKind::Process.lengths(scenario).filter(move |length| *length > settings.process_pause);
-    let lengths = PauseKind::Machine.lengths(scenario).chain(of_processes);
-    lengths.filter(move |length| STALL_FIGURE_MAX.min(*length) > settings.machine_pause)
-}
-
-/// Makes every pause count as a member's first. A real stall figure fades within hours and ends with its process, but
-/// a run is too short to show that.
-fn ignore_stall_figures(scenario: &mut Scenario) {
-    let mut tuning = scenario.tuning.tuning();
-    tuning.detector.leave_out(DetectorMechanism::StallFigures);
-    scenario.tuning = scenario.tuning.replaced_by(&tuning);
-}
-
 /// Lets each repeated pause begin at a random moment, so that crashes meet pauses as often as they would in life.
 fn shift_pauses(scenario: &mut Scenario, seed: u64) {
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
     for step in scenario.timeline.iter_mut().map(Spanned::get_mut) {
         step.at = step.every.map_or(step.at, |every| Span(rng.random_range(Duration::ZERO..=every.0)));
     }
-}
-
-/// The longest pause of a steady timeline that is short and frequent enough for the members to learn it.
-fn stall_to_learn(scenario: &Scenario) -> Option<Duration> {
-    if !is_steady(scenario) {
-        return None;
-    }
-    let pauses = scenario.timeline.iter().filter_map(|step| step.get_ref().lasts.zip(step.get_ref().every));
-    let learnable = pauses.filter(|(lasts, every)| lasts.0 <= STALL_FIGURE_MAX && every.0 < LEARNING_MAX);
-    learnable.map(|(lasts, _)| lasts.0).max()
 }
 
 /// How long a steady timeline is simulated in one run of at least `member_s` members times seconds.

@@ -8,7 +8,9 @@
 //! | `settings` | these together with the pauses that are waited out |
 //! | `measure` | the runs with one interval and timeout |
 //! | `small_cluster` | the smaller cluster in which most runs are made |
-//! | `rare_pauses` | the runs for pauses that are too rare to wait for |
+//! | `workload` | the traffic of the instances, which is measured once |
+//! | `forced_pauses`, `forced_losses` | the runs for causes of ejections that are too rare to wait for |
+//! | `stopping` | how many of these runs an answer gets |
 //! | `figures` | what these runs gave, and what that proves |
 //! | `calls` | the calls that fail with such figures |
 //! | `safety` | the checks of correctness from the library of scenarios |
@@ -21,22 +23,25 @@ mod advice;
 mod calls;
 mod choices;
 mod figures;
+mod forced_losses;
+mod forced_pauses;
 mod measure;
 mod progress;
-mod rare_pauses;
 mod safety;
 mod search;
 mod settings;
 mod small_cluster;
+mod stopping;
 mod text;
 mod timing;
 mod wishes;
+mod workload;
 mod world;
 
 pub(crate) use advice::AdviceRow;
 pub use advice::TuneAdvice;
 pub use search::{TuneQuestion, advise};
-pub(crate) use timing::ProbeTiming;
+pub(crate) use settings::TunedSetting;
 pub use wishes::{EjectionRate, TuneRequirements, WishRanking, requirements};
 pub(crate) use wishes::{HOURS_PER_MONTH, Wish};
 pub use world::{NetworkSource, Pauses, RttMatrix, TuneWorld};

@@ -2,9 +2,10 @@
 //!
 //! One rule decides what is tried next: of the settings that no measurement has ruled out, those that differ the least
 //! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and
-//! with other seeds, and must pass the checks of `safety`. So must each choice, if the wishes conflict.
+//! with other seeds, and must pass the checks of `safety`. So must each choice, if the wishes conflict. Once settings
+//! have failed that for their crashes, it is a part of the search, and later ones must pass it twice.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rayon::prelude::*;
 use tidings_core::node::Tuning;
@@ -12,12 +13,15 @@ use tidings_core::settings::estimate::{Conditions, Estimate};
 
 use super::advice::{AdviceRow, NearestSettings, SearchLimit, SearchResult, TuneAdvice};
 use super::calls::CallModel;
-use super::figures::TimingFigures;
+use super::figures::{TimingFigures, WishVerdict};
 use super::measure::{TrialEffort, TrialObserver as _, TrialPlan};
 use super::progress::SearchProgress;
 use super::safety;
 use super::settings::TunedSettings;
+use super::small_cluster::smaller;
 use super::wishes::{TuneRequirements, Wish, WishLimits, WishRanking};
+use super::workload::SearchedCluster;
+use crate::run::trial::HEADER_BYTES;
 use crate::scenario::Scenario;
 use crate::units::Span;
 
@@ -48,7 +52,7 @@ pub struct TuneQuestion {
     pub partition_p95: Option<Span>,
     /// Maximum number of settings to try, including those in use.
     pub candidates: usize,
-    /// Number of measurements of ejections and traffic that confirm an answer.
+    /// Number of measurements of ejections and traffic that confirm an answer. The stopping rule spends in proportion.
     pub seeds: usize,
     /// The first seed.
     pub from: u64,
@@ -103,12 +107,16 @@ pub fn advise(question: &TuneQuestion, shows: bool, is_over: &(dyn Fn() -> bool 
     if question.partition_p95.is_none() && question.ranking.is_some_and(|ranking| ranking.names_partition) {
         return Err("--rank names partition, but there is no such wish; add --partition-p95 TIME".to_owned());
     }
-    let mut search = TimingSearch::new(question, SearchProgress::new(shows, is_over));
+    let cannot_run = |what: &str| format!("the scenario cannot be run with the settings in use: {what}");
+    let mut progress = SearchProgress::new(shows, is_over);
+    progress.begin("measuring the traffic of the instances".to_owned(), 1);
+    let cluster = SearchedCluster::measure(&question.scenario, question.from).inspect_err(|_| progress.finish());
+    let mut search = TimingSearch::new(question, cluster.map_err(|what| cannot_run(&what))?, progress);
     let in_use = search.candidates[0];
-    let advice = match search.survey(&[in_use], TrialEffort::comparison(question.from)) {
+    let advice = match search.survey_in_use() {
         Err(SearchCutShort) => Err("the time was up before the first run ended; --time-max allows more".to_owned()),
         Ok(()) => match &search.tried[&in_use].figures.broken {
-            Some(what) => Err(format!("the scenario cannot be run with the settings in use: {what}")),
+            Some(what) => Err(cannot_run(what)),
             None => Ok(search.advice()),
         },
     };
@@ -126,13 +134,21 @@ struct TriedTiming {
     usual_detection_ms: f64,
     /// The first seed of the figures, if they come from a confirmation.
     confirmed_from: Option<u64>,
+    /// Whether the stopping rule has ended the count of ejections.
+    is_counted: bool,
     /// The result of the checks of `safety`, once they were made.
     safety: Option<Result<(), String>>,
 }
 
 impl TriedTiming {
     fn new(figures: TimingFigures, confirmed_from: Option<u64>) -> Self {
-        Self { usual_detection_ms: figures.detection_without_outliers(), figures, confirmed_from, safety: None }
+        Self {
+            usual_detection_ms: figures.detection_without_outliers(),
+            figures,
+            confirmed_from,
+            is_counted: false,
+            safety: None,
+        }
     }
 
     fn may_meet(&self, wishes: &WishLimits) -> bool {
@@ -142,6 +158,7 @@ impl TriedTiming {
 
 struct TimingSearch<'a> {
     question: &'a TuneQuestion,
+    cluster: SearchedCluster,
     in_use: Tuning,
     /// The estimate for each candidate.
     estimates: BTreeMap<TunedSettings, Estimate>,
@@ -149,11 +166,13 @@ struct TimingSearch<'a> {
     candidates: Vec<TunedSettings>,
     tried: BTreeMap<TunedSettings, TriedTiming>,
     confirmations: u64,
+    /// Whether the crashes of a confirmation have ruled settings out.
+    has_selected_by_crashes: bool,
     progress: SearchProgress<'a>,
 }
 
 impl<'a> TimingSearch<'a> {
-    fn new(question: &'a TuneQuestion, progress: SearchProgress<'a>) -> Self {
+    fn new(question: &'a TuneQuestion, cluster: SearchedCluster, progress: SearchProgress<'a>) -> Self {
         let scenario = &question.scenario;
         let in_use = scenario.tuning.tuning();
         let rtt = Some(scenario.network().round_trip());
@@ -162,13 +181,25 @@ impl<'a> TimingSearch<'a> {
         let estimate = |settings: &TunedSettings| (*settings, Estimate::of(&settings.tuning(&in_use), &conditions));
         Self {
             question,
+            cluster,
             estimates: candidates.iter().map(estimate).collect(),
             candidates,
             in_use,
             tried: BTreeMap::new(),
             confirmations: 0,
+            has_selected_by_crashes: false,
             progress,
         }
+    }
+
+    /// Settings in use that meet the wishes are confirmed next, and that measures them with all members.
+    fn survey_in_use(&mut self) -> Result<(), SearchCutShort> {
+        let (in_use, seed) = (self.candidates[0], self.question.from);
+        if smaller(&self.cluster.scenario).is_some() {
+            self.survey(&[in_use], TrialEffort::survey(seed))?;
+            self.tried.retain(|_, tried| tried.may_meet(&self.question.limits()));
+        }
+        self.survey(&[in_use], TrialEffort::comparison(seed))
     }
 
     fn advice(&mut self) -> TuneAdvice {
@@ -191,6 +222,14 @@ impl<'a> TimingSearch<'a> {
         if self.question.has_neighbours || verdict == SearchResult::Conflict {
             // The answer stands even if there is no time left to show its neighbours.
             let _ = self.survey(&answer.neighbours(&self.candidates), TrialEffort::comparison(self.question.from));
+        }
+        // Settings that stay although they miss a wish still get a verdict on their detection time.
+        if self.tried[&answer].confirmed_from.is_none() {
+            let others = wishes.with_limit(Wish::Ejections, f64::MAX).with_limit(Wish::Traffic, f64::MAX);
+            let is_open = self.tried[&answer].figures.verdict(Wish::Detection, &wishes) == WishVerdict::NotShown;
+            if is_open && matches!(self.confirm(answer, &others), Ok(true)) && self.tried[&answer].may_meet(&wishes) {
+                return self.advice();
+            }
         }
         // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
         if verdict == SearchResult::Conflict && self.tried.values().any(|tried| tried.may_meet(&wishes)) {
@@ -217,7 +256,9 @@ impl<'a> TimingSearch<'a> {
             is_withheld: false,
         };
         let rows = self.tried.iter().map(row).collect();
-        TuneAdvice::new(self.question, answer, verdict, rows, nearest).with_limit(self.reached_limit())
+        let start = self.plan(answer, TrialEffort::comparison(self.question.from)).measure_start().ok().flatten();
+        let advice = TuneAdvice::new(self.question, answer, verdict, rows, nearest);
+        advice.with_limit(self.reached_limit()).with_causes(start, self.cluster.of_instances.packet_bytes_per_s)
     }
 
     fn reached_limit(&self) -> Option<SearchLimit> {
@@ -322,7 +363,11 @@ impl<'a> TimingSearch<'a> {
                 (unnoticed + settings.pauses.machine_pause.0).as_secs_f64() * 1e3
             }
             Wish::Ejections | Wish::Partition => 0.0,
-            Wish::Traffic => self.estimates[&settings].bytes_per_s * TRAFFIC_PER_ESTIMATE_MIN,
+            Wish::Traffic => {
+                let Estimate { bytes_per_s, packets_per_s, .. } = self.estimates[&settings];
+                let idle = bytes_per_s + packets_per_s * HEADER_BYTES as f64;
+                idle * TRAFFIC_PER_ESTIMATE_MIN + self.cluster.of_instances.packet_bytes_per_s
+            }
         };
         let mut whole = self.tried.iter().filter(|(_, tried)| tried.figures.broken.is_none());
         estimated <= limit && !whole.any(|(other, tried)| self.inferred(settings, wish, *other, tried) > limit)
@@ -334,6 +379,10 @@ impl<'a> TimingSearch<'a> {
         let is_more_patient = as_patient != settings;
         let heartbeats_left = other.timing.probe_interval.0.div_duration_f64(settings.timing.probe_interval.0).min(1.0);
         match wish {
+            // Otherwise such settings could be tried until some are lucky.
+            Wish::Detection if as_patient == other && tried.figures.has_percentile() => {
+                tried.figures.against_wish(wish)
+            }
             // More patience finds no crash sooner. Otherwise the time changes as its estimate does.
             Wish::Detection | Wish::Partition => {
                 let is_crash = wish == Wish::Detection;
@@ -347,14 +396,19 @@ impl<'a> TimingSearch<'a> {
             // More patience may end all ejections, and the traffic that they cause.
             Wish::Ejections | Wish::Traffic if is_more_patient && tried.figures.seen(Wish::Ejections) > 0.0 => 0.0,
             // Fewer heartbeats notice fewer pauses and send less, at best in proportion.
-            Wish::Ejections | Wish::Traffic => tried.figures.proven(wish) * heartbeats_left,
+            Wish::Ejections => tried.figures.against_wish(wish) * heartbeats_left,
+            Wish::Traffic => {
+                let of_instances = self.cluster.of_instances.packet_bytes_per_s;
+                (tried.figures.against_wish(wish) - of_instances) * heartbeats_left + of_instances
+            }
         }
     }
 
     /// Measures settings quickly and side by side, except those that were measured already.
     fn survey(&mut self, all: &[TunedSettings], effort: TrialEffort) -> Result<(), SearchCutShort> {
         let mut untried: Vec<_> = all.iter().copied().filter(|settings| !self.tried.contains_key(settings)).collect();
-        untried.dedup();
+        let mut seen = BTreeSet::new();
+        untried.retain(|settings| seen.insert(*settings));
         let wanted = self.tried.len() + untried.len();
         untried.truncate(self.question.candidates.saturating_sub(self.tried.len()));
         match untried[..] {
@@ -374,24 +428,8 @@ impl<'a> TimingSearch<'a> {
 
     /// Whether settings meet `wishes` with seeds that were not used yet, and pass the checks of correctness.
     fn confirm(&mut self, settings: TunedSettings, wishes: &WishLimits) -> Result<bool, SearchCutShort> {
-        // A measurement ends early if it misses a wish. Together with earlier runs, it may then meet that wish again.
-        while !self.tried[&settings].figures.has_percentile() {
-            self.confirmations += 1;
-            let seed = self.question.from.wrapping_add(self.confirmations * SEEDS_APART);
-            self.progress.begin(format!("confirming {settings}"), 1);
-            let effort = TrialEffort::confirmation(seed, self.question.seeds);
-            let mut figures = self.measure(settings, effort, Some(wishes))?;
-            // Runs that missed a wish are never dropped. Otherwise settings could be tried until they are lucky.
-            let earlier = &self.tried[&settings];
-            if earlier.confirmed_from.is_some() || !earlier.figures.meets(&self.question.limits()) {
-                figures.merge(&earlier.figures);
-            }
-            let is_ruled_out = !figures.meets(wishes);
-            self.tried.insert(settings, TriedTiming::new(figures, Some(seed)));
-            if is_ruled_out {
-                break;
-            }
-        }
+        self.measure_percentile(settings, wishes)?;
+        self.count_ejections(settings, wishes);
         if !self.tried[&settings].figures.meets(wishes) {
             return Ok(false);
         }
@@ -408,15 +446,66 @@ impl<'a> TimingSearch<'a> {
         Ok(is_safe)
     }
 
+    fn measure_percentile(&mut self, settings: TunedSettings, wishes: &WishLimits) -> Result<(), SearchCutShort> {
+        // A measurement ends early if it misses a wish. Together with earlier runs, it may then meet that wish again.
+        while !self.tried[&settings].figures.has_percentile() {
+            let effort = self.begin_confirmation(format!("confirming {settings}"), self.question.seeds);
+            let mut figures = self.measure(settings, effort, Some(wishes))?;
+            let is_fast =
+                |figures: &TimingFigures| figures.against_wish(Wish::Detection) <= wishes.limit(Wish::Detection);
+            if self.has_selected_by_crashes && figures.is_promising(wishes) && is_fast(&figures) {
+                let again = self.begin_confirmation(format!("confirming the crashes of {settings} again"), 0);
+                figures.merge(&self.measure(settings, again, Some(wishes))?);
+            }
+            // Runs that missed a wish are never dropped. Otherwise settings could be tried until they are lucky.
+            let earlier = &self.tried[&settings];
+            if earlier.confirmed_from.is_some() || !earlier.figures.meets(&self.question.limits()) {
+                figures.merge(&earlier.figures);
+            }
+            self.has_selected_by_crashes |= !is_fast(&figures);
+            let is_ruled_out = !figures.meets(wishes);
+            self.tried.insert(settings, TriedTiming::new(figures, Some(effort.first_seed)));
+            if is_ruled_out {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Follows the stopping rule, if only the ejections leave open whether the settings meet `wishes`.
+    fn count_ejections(&mut self, settings: TunedSettings, wishes: &WishLimits) {
+        let TriedTiming { figures, is_counted, .. } = &self.tried[&settings];
+        let meets_others = figures.has_percentile() && figures.meets(&wishes.with_limit(Wish::Ejections, f64::MAX));
+        if *is_counted || !meets_others || figures.verdict(Wish::Ejections, wishes) != WishVerdict::NotShown {
+            return;
+        }
+        let effort = self.begin_confirmation(format!("counting the ejections of {settings}"), self.question.seeds);
+        let plan = self.plan(settings, effort);
+        let tried = self.tried.get_mut(&settings).expect("they were tried");
+        tried.figures.broken = plan.count_ejections(&mut tried.figures, wishes, &self.progress).err();
+        tried.is_counted = true;
+    }
+
+    /// The effort of a measurement with seeds that were not used yet.
+    fn begin_confirmation(&mut self, step: String, lives: usize) -> TrialEffort {
+        self.confirmations += 1;
+        self.progress.begin(step, 1);
+        TrialEffort::confirmation(self.question.from.wrapping_add(self.confirmations * SEEDS_APART), lives)
+    }
+
+    fn plan(&self, settings: TunedSettings, effort: TrialEffort) -> TrialPlan {
+        TrialPlan::new(&settings.scenario(&self.cluster.scenario), effort, self.cluster.left_out)
+    }
+
     fn measure(
         &self,
         settings: TunedSettings,
         effort: TrialEffort,
         wishes: Option<&WishLimits>,
     ) -> Result<TimingFigures, SearchCutShort> {
-        let plan = TrialPlan::new(&settings.scenario(&self.question.scenario), effort);
+        let plan = self.plan(settings, effort);
         let mut figures = plan.measure(wishes, &self.progress).ok_or(SearchCutShort)?;
-        if self.question.partition_p95.is_some() && figures.broken.is_none() {
+        if self.question.partition_p95.is_some() && figures.broken.is_none() && effort.lives > 0 {
             plan.measure_partitions(&mut figures, &self.progress).ok_or(SearchCutShort)?;
         }
         Ok(figures)

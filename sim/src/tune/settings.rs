@@ -18,6 +18,45 @@ const LENGTHS_TRIED: usize = 3;
 /// The length of a pause is rounded up to a multiple of this.
 const LENGTH_STEP_MS: u64 = 100;
 
+/// Each length is also tried with this margin. Where packets are lost, the wait for a member may begin before its pause.
+const MARGIN_MS: u64 = 1_000;
+
+/// One of the settings that `tune` changes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TunedSetting {
+    Interval,
+    Timeout,
+    MachinePause,
+    ProcessPause,
+}
+
+impl TunedSetting {
+    pub(crate) const ALL: [Self; 4] = [Self::Interval, Self::Timeout, Self::MachinePause, Self::ProcessPause];
+
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Interval => "probe_interval",
+            Self::Timeout => "probe_timeout",
+            Self::MachinePause => "machine_pause",
+            Self::ProcessPause => "process_pause",
+        }
+    }
+
+    pub(crate) const fn of(self, settings: TunedSettings) -> Span {
+        match self {
+            Self::Interval => settings.timing.probe_interval,
+            Self::Timeout => settings.timing.probe_timeout,
+            Self::MachinePause => settings.pauses.machine_pause,
+            Self::ProcessPause => settings.pauses.process_pause,
+        }
+    }
+
+    /// Whether both differ in no other setting.
+    pub(crate) fn is_only_difference(self, one: TunedSettings, other: TunedSettings) -> bool {
+        Self::ALL.into_iter().all(|setting| setting == self || setting.of(one) == setting.of(other))
+    }
+}
+
 /// Settings that may be tried.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct TunedSettings {
@@ -58,10 +97,17 @@ impl TunedSettings {
         ProbeTiming::of(&in_use).candidates().into_iter().flat_map(with_pauses).collect()
     }
 
-    /// The candidates that show the trade-off around these settings.
+    /// The candidates that show the trade-off around these settings: other timings, and other values of the pauses that
+    /// differ from those in use.
     pub(super) fn neighbours(self, candidates: &[Self]) -> Vec<Self> {
         let timings: Vec<_> = candidates.iter().map(|other| other.timing).collect();
-        self.timing.neighbours(&timings).into_iter().map(|timing| Self { timing, ..self }).collect()
+        let mut all: Vec<_> =
+            self.timing.neighbours(&timings).into_iter().map(|timing| Self { timing, ..self }).collect();
+        for pause in [TunedSetting::MachinePause, TunedSetting::ProcessPause] {
+            let is_changed = pause.of(self) != pause.of(candidates[0]);
+            all.extend(candidates.iter().filter(|other| is_changed && pause.is_only_difference(self, **other)));
+        }
+        all
     }
 
     /// These settings, waiting for a silent member no longer than `other` does.
@@ -89,13 +135,15 @@ impl PauseSettings {
     }
 
     /// The values in use, and then those that the pauses of `scenario` call for. A shorter `process_pause` finds no
-    /// silent host sooner, so it is not tried.
+    /// silent host sooner, so it is not tried. Nor does its margin cost anything, so under packet loss it always has one.
     fn candidates(scenario: &Scenario) -> Vec<Self> {
         let in_use = Self::of(&scenario.tuning.tuning());
-        let mut machine = lengths(scenario, PauseKind::Machine, "machine_pause");
-        let mut process = lengths(scenario, PauseKind::Process, "process_pause");
+        let mut machine = lengths(scenario, PauseKind::Machine, "machine_pause", &[0, MARGIN_MS]);
+        let margins: &[u64] = if loses_packets(scenario) { &[MARGIN_MS] } else { &[0, MARGIN_MS] };
+        let mut process = lengths(scenario, PauseKind::Process, "process_pause", margins);
         // `machine_pause` also covers a pause of a process that is too long for `process_pause`.
-        machine.extend(lengths(scenario, PauseKind::Process, "machine_pause").difference(&process));
+        let too_long = lengths(scenario, PauseKind::Process, "machine_pause", margins);
+        machine.extend(too_long.into_iter().filter(|length| !is_allowed("process_pause", *length)));
         machine.insert(Span::default());
         machine.remove(&in_use.machine_pause);
         process.insert(in_use.process_pause);
@@ -112,13 +160,23 @@ impl Default for PauseSettings {
     }
 }
 
-/// The longest pauses of one kind that the setting `name` can wait out.
-fn lengths(scenario: &Scenario, kind: PauseKind, name: &str) -> BTreeSet<Span> {
+/// The longest pauses of one kind that the setting `name` can wait out, with each margin that it allows.
+fn lengths(scenario: &Scenario, kind: PauseKind, name: &str, margins_ms: &[u64]) -> BTreeSet<Span> {
     let rounded = |length: Duration| (length.as_millis() as u64).next_multiple_of(LENGTH_STEP_MS);
-    let is_allowed = |ms: &u64| {
-        tidings_core::settings::parse(&format!("{name}={ms}ms"))
-            .is_ok_and(|(setting, value)| setting.set(&mut Tuning::default(), value).is_ok())
-    };
-    let all: BTreeSet<u64> = kind.lengths(scenario).map(rounded).filter(is_allowed).collect();
-    all.into_iter().rev().take(LENGTHS_TRIED).map(Span::from_millis).collect()
+    let fits = |ms: &u64| is_allowed(name, Span::from_millis(*ms));
+    let all: BTreeSet<u64> = kind.lengths(scenario).map(rounded).filter(fits).collect();
+    let with_margins = |ms: u64| margins_ms.iter().map(move |margin| Some(ms + margin).filter(fits).unwrap_or(ms));
+    all.into_iter().rev().take(LENGTHS_TRIED).flat_map(with_margins).map(Span::from_millis).collect()
+}
+
+fn is_allowed(name: &str, length: Span) -> bool {
+    tidings_core::settings::parse(&format!("{name}={}ms", length.0.as_millis()))
+        .is_ok_and(|(setting, value)| setting.set(&mut Tuning::default(), value).is_ok())
+}
+
+fn loses_packets(scenario: &Scenario) -> bool {
+    let links = scenario.topology.pairs.iter().map(|class| class.link.clone()).chain([scenario.network().base]);
+    let mut steps = scenario.timeline.iter().map(toml::Spanned::get_ref);
+    steps.any(|step| step.loss.is_some() || step.loss_at.is_some())
+        || links.into_iter().any(|link| link.loss.0 > 0.0 || link.burst.is_some())
 }

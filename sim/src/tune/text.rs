@@ -3,8 +3,9 @@
 use std::fmt;
 
 use super::advice::{AdviceRow, SearchLimit, SearchResult, TuneAdvice};
-use super::figures::TimingFigures;
-use super::rare_pauses::RarePauseFigures;
+use super::figures::{TimingFigures, WishVerdict};
+use super::forced_losses::ForcedLossFigures;
+use super::forced_pauses::ForcedPauseFigures;
 use super::wishes::Wish;
 use crate::units::Span;
 
@@ -30,7 +31,7 @@ impl TuneAdvice {
             "mean, slowest: the time until all members knew of a silent crash.",
             "confirmed: measured again with new seeds, and with enough crashes for a percentile.",
             "never: some member did not know of one after five minutes.",
-            "ejections: running members taken out. *: the wish is not met.",
+            "ejections: running members taken out. *: too high for the search, which then goes on.",
             &self.call_model.legend(),
             "worse: more calls fail than with the settings in use.",
         ];
@@ -42,8 +43,15 @@ impl TuneAdvice {
         let answer = self.answer_row();
         let timing = answer.settings();
         match self.verdict {
-            SearchResult::Fits if answer.is_in_use => format!("Keep {timing}: all wishes are met."),
-            SearchResult::Fits => format!("Use {timing}: all wishes are met."),
+            SearchResult::Fits => {
+                let verb = if answer.is_in_use { "Keep" } else { "Use" };
+                match self.verdicts.iter().find(|(_, verdict)| **verdict != WishVerdict::Met) {
+                    None => format!("{verb} {timing}: all wishes are met."),
+                    Some((wish, _)) => {
+                        format!("{verb} {timing}. The wish for {} is not shown; the others are met.", wish.name())
+                    }
+                }
+            }
             SearchResult::CostsCalls => format!("The wishes can be met, but more calls would fail. In use: {timing}."),
             SearchResult::Conflict if answer.is_in_use => {
                 format!("No settings were found that meet all wishes. In use: {timing}.")
@@ -59,24 +67,38 @@ impl TuneAdvice {
     /// What the answer gives and costs: for each wish, its name and some lines.
     pub(crate) fn figures(&self) -> Vec<(&'static str, Vec<String>)> {
         let figures = &self.answer_row().figures;
-        let enough = if figures.has_percentile() { "95 % confidence" } else { "too few for a percentile" };
         let lines = self.wishes.stated().map(|wish| {
             let limit = wish.written(self.wishes.limit(wish));
-            let missed = if figures.proven(wish) > self.wishes.limit(wish) { "NOT MET, " } else { "" };
+            let verdict = match self.verdicts[&wish] {
+                WishVerdict::Met => "met",
+                WishVerdict::NotMet => "NOT MET",
+                WishVerdict::NotShown => "not shown",
+            };
+            let (above, below) = figures.limits(wish);
+            let is_missed = self.verdicts[&wish] == WishVerdict::NotMet;
+            let is_proven = figures.has_percentile() || (is_missed && !figures.is_of_format_2);
+            let enough = if is_proven { "95 % confidence" } else { "too few for a percentile" };
             let seen = wish.written(figures.seen(wish));
             let (value, basis) = match wish {
                 Wish::Detection => {
                     let mean = wish.written(figures.detect_mean_ms.unwrap_or(f64::INFINITY));
                     let value = match figures.detect_slowest_ms {
+                        Some(_) if is_missed && !figures.is_of_format_2 => {
+                            format!("over 1 of 100 crashes take {} or more", wish.written(above))
+                        }
                         Some(_) if figures.has_percentile() => {
-                            format!("99 of 100 crashes within {}", wish.written(figures.proven(wish)))
+                            format!("99 of 100 crashes within {}", wish.written(figures.against_wish(wish)))
                         }
                         Some(_) => format!("the slowest crash {seen}"),
                         None => "a crash was never known to all".to_owned(),
                     };
                     (value, format!("mean {mean}; {} crashes, {enough}", figures.crashes))
                 }
-                Wish::Ejections => (seen, basis_of_ejections(figures)),
+                Wish::Ejections => {
+                    let (side, limit) = if is_missed { ("above", above) } else { ("below", below) };
+                    let value = format!("{seen} seen, {side} {} with 95 % confidence", wish.written(limit));
+                    (value, basis_of_ejections(figures))
+                }
                 Wish::Partition => {
                     let value = match figures.seen(wish) {
                         f64::INFINITY => "a partition was never noticed by all".to_owned(),
@@ -87,11 +109,15 @@ impl TuneAdvice {
                     (value, format!("mean {mean}; {} partitions, {enough}", figures.partitions_ms.len()))
                 }
                 Wish::Traffic => match figures.packet_bytes_per_s.map(|bytes| wish.written(bytes)) {
+                    Some(_) if !figures.is_of_format_2 => {
+                        let payload = wish.written(figures.bytes_per_s);
+                        (seen, format!("with IP and UDP headers and encryption; {payload} of it is payload"))
+                    }
                     Some(whole) => (seen, format!("UDP payload; {whole} with IP and UDP headers and encryption")),
                     None => (seen, "UDP payload, without encryption".to_owned()),
                 },
             };
-            let first = format!("{value} ({missed}wish: {limit})");
+            let first = format!("{value} ({verdict}, wish: {limit})");
             (wish.name(), [first].into_iter().chain(basis.lines().map(str::to_owned)).collect())
         });
         lines.collect()
@@ -100,6 +126,11 @@ impl TuneAdvice {
     /// Why the answer is not better, and what the user can do.
     pub(crate) fn reasons(&self) -> Vec<String> {
         let mut lines: Vec<String> = self.candidates.iter().filter_map(|row| self.cost(row)).collect();
+        if self.fits() && self.verdicts[&Wish::Ejections] == WishVerdict::NotShown {
+            lines.push(
+                "The runs prove no lower rate of ejections. More --seeds lower the limit in proportion.".to_owned(),
+            );
+        }
         lines.extend(self.about_choices());
         if self.verdict == SearchResult::NothingFits {
             lines.extend(self.wishes.stated().filter_map(|wish| self.unmet(wish)));
@@ -153,13 +184,14 @@ impl TuneAdvice {
     /// Says so if no tried settings meet this wish.
     fn unmet(&self, wish: Wish) -> Option<String> {
         let whole = self.candidates.iter().filter(|row| row.figures.broken.is_none());
-        let best = whole.min_by(|one, other| one.figures.proven(wish).total_cmp(&other.figures.proven(wish)))?;
-        let (value, limit) = (best.figures.proven(wish), self.wishes.limit(wish));
+        let best =
+            whole.min_by(|one, other| one.figures.against_wish(wish).total_cmp(&other.figures.against_wish(wish)))?;
+        let (value, limit) = (best.figures.against_wish(wish), self.wishes.limit(wish));
         let name = wish.name();
         let timing = best.settings();
         (value > limit).then(|| {
             let (value, limit) = (wish.written(value), wish.written(limit));
-            format!("The wish for {name} of {limit} is not met: the best was {value}, with {timing}.")
+            format!("The wish for {name} of {limit} is out of reach: the best was {value}, with {timing}.")
         })
     }
 
@@ -183,7 +215,7 @@ impl TuneAdvice {
         let figures = &row.figures;
         let whole = |text: String| if figures.broken.is_some() { "-".to_owned() } else { text };
         let cell = |wish: Wish| {
-            let mark = if figures.proven(wish) > self.wishes.limit(wish) { "*" } else { " " };
+            let mark = if figures.against_wish(wish) > self.wishes.limit(wish) { "*" } else { " " };
             whole(wish.written(figures.seen(wish)) + mark)
         };
         let notes = [
@@ -209,19 +241,23 @@ impl TuneAdvice {
     }
 }
 
-/// A line for each kind of rare pauses, and one for all other causes.
+/// A line for each kind of forced pauses, and one for all other causes.
 fn basis_of_ejections(figures: &TimingFigures) -> String {
-    let at_most = |rate| format!("so at most {} with 95 % confidence", Wish::Ejections.written(rate));
-    let of_rare = figures.rare_pauses.iter().map(|pauses| {
-        let RarePauseFigures { ejections, simulated, lasts, .. } = pauses;
-        format!("{ejections} in {simulated} pauses of {lasts}, {}\n", at_most(pauses.ejections_below()))
+    let below = |rate| format!("so below {}", Wish::Ejections.written(rate));
+    let of_pauses = figures.forced_pauses.iter().map(|pauses| {
+        let ForcedPauseFigures { ejections, simulated, lasts, .. } = pauses;
+        format!("{ejections} in {simulated} pauses of {lasts}, {}\n", below(pauses.ejections_below()))
     });
-    let otherwise = if figures.rare_pauses.is_empty() { "" } else { "otherwise " };
-    let minutes = figures.hours * 60.0;
-    let time = if minutes < 2.0 { format!("{:.0} seconds", minutes * 60.0) } else { format!("{minutes:.0} minutes") };
-    let below = Wish::Ejections.written(figures.ejections_below());
-    let others = format!("{otherwise}{} in {time}, so below {below} with 95 % confidence", figures.ejections);
-    of_rare.chain([others]).collect()
+    let otherwise = if figures.forced_pauses.is_empty() { "" } else { "otherwise " };
+    let exposure = match (figures.forced_losses.filter(|_| figures.limit_by_forced_losses().is_some()), figures.hours) {
+        (Some(ForcedLossFigures { simulated, losses, .. }), _) => {
+            format!("{simulated} trials with {losses} lost packets in a row")
+        }
+        (None, hours) if hours * 60.0 < 2.0 => format!("{:.0} seconds", hours * 3_600.0),
+        (None, hours) => format!("{:.0} minutes", hours * 60.0),
+    };
+    let others = format!("{otherwise}{} in {exposure}, {}", figures.ejections, below(figures.other_ejections_below()));
+    of_pauses.chain([others]).collect()
 }
 
 fn toml_line(name: &str, value: &str) -> String {

@@ -18,7 +18,7 @@ pub struct TuneRequirements {
     pub detect_p99_ms: f64,
     /// Maximum number of needless ejections per month, in the whole cluster.
     pub false_per_month: f64,
-    /// Maximum mean traffic that each member may send, in bytes of UDP payload per second.
+    /// Maximum mean traffic that each member may send, in bytes per second, in whole packets.
     pub bytes_per_s: f64,
 }
 
@@ -38,7 +38,7 @@ pub(crate) struct WishLimits {
 }
 
 /// One of the things that [`WishLimits`] limit.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Wish {
     /// In milliseconds.
@@ -94,7 +94,9 @@ impl Wish {
             Self::Ejections if value == 0.0 => "none".to_owned(),
             Self::Ejections => {
                 let (count, period) = per_period(value);
-                format!("{}/{period}", if count < 10.0 { (count * 10.0).round() / 10.0 } else { count.round() })
+                let steps =
+                    [(0.1, 1_000.0), (10.0, 10.0)].iter().find(|(below, _)| count < *below).map_or(1.0, |s| s.1);
+                format!("{}/{period}", (count * steps).round().max(1.0) / steps)
             }
             Self::Traffic => format!("{:.2} kbit/s", value * 8.0 / 1e3),
         }

@@ -413,6 +413,11 @@ impl World {
         self.net.link.set_loss(loss);
     }
 
+    /// Loses the next `count` packets from or to `host`, beginning with one that it sends.
+    pub(crate) fn lose_next_packets(&mut self, host: HostIndex, count: u32) {
+        self.net.link.lose_next(host, count);
+    }
+
     fn assert_runs_normally(&self, host: HostIndex) {
         assert!(self.hosts[host].node.is_some(), "host {host} does not run");
         assert!(matches!(self.hosts[host].hold, ProcessPause::Running), "host {host} is frozen or blocked already");

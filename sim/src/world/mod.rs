@@ -48,6 +48,7 @@ mod preload;
 pub mod reachability_log;
 mod regions;
 pub mod report_log;
+mod stall_time;
 mod transport;
 
 use std::collections::VecDeque;

@@ -53,6 +53,11 @@ pub struct ReachabilityLog {
 }
 
 impl ReachabilityLog {
+    /// Grows with each report.
+    pub(crate) const fn entries(&self) -> usize {
+        self.kept
+    }
+
     pub(crate) fn log_start(&mut self, at: Time, host: HostIndex) {
         self.lives.entry(host).or_default().push(ProcessLife { from: at, until: None });
     }

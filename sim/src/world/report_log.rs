@@ -41,6 +41,8 @@ pub struct ProcessCrash {
     median: Option<Time>,
     noticed_by: usize,
     start: StartKey,
+    /// Whether the member runs again. A member that has missed the crash by then does not notice it by ending.
+    has_returned: bool,
     waiting: BTreeSet<HostIndex>,
 }
 
@@ -239,6 +241,9 @@ impl ReportLog {
     pub(crate) fn started(&mut self, now: Time, host: HostIndex, id: NodeId, epoch: Epoch) {
         self.reachability_log.log_start(now, host);
         self.hosts.insert((id, epoch), host);
+        for (_, &index) in self.open.range((id, Epoch::MIN)..=(id, Epoch::MAX)) {
+            self.losses[index].has_returned = true;
+        }
         self.running.insert(host, (id, epoch));
     }
 
@@ -250,7 +255,7 @@ impl ReportLog {
             !observers.is_empty()
         });
         self.reachability_log.log_stop(now, (start, host), &out);
-        for loss in self.losses.iter_mut().filter(|loss| loss.last.is_none()) {
+        for loss in self.losses.iter_mut().filter(|loss| loss.last.is_none() && !loss.has_returned) {
             loss.observe(now, host, false);
         }
         self.changes.retain(|(owner, _), _| *owner != start.0);
@@ -260,8 +265,17 @@ impl ReportLog {
         }
         let waiting = self.others(host);
         self.open.insert(start, self.losses.len());
-        let mut crash =
-            ProcessCrash { host, at: now, first: None, last: None, median: None, noticed_by: 0, start, waiting };
+        let mut crash = ProcessCrash {
+            host,
+            at: now,
+            first: None,
+            last: None,
+            median: None,
+            noticed_by: 0,
+            start,
+            has_returned: false,
+            waiting,
+        };
         // Members that count it as unreachable already have nothing more to report.
         for &observer in self.counted_unreachable.get(&start).into_iter().flatten() {
             crash.observe(now, observer, true);
@@ -483,6 +497,20 @@ mod tests {
         watch.log_unreachable(at(15), 1, (NodeId(2), 1), true, true, true);
         assert_eq!(watch.losses()[0].last_after(), Some(Duration::from_secs(5)));
         assert_eq!(watch.downs(), UnreachableReportCounts { right: 2, ..UnreachableReportCounts::default() });
+    }
+
+    #[test]
+    fn the_end_of_a_member_that_has_missed_a_crash_does_not_make_it_known_to_all() {
+        for (returns, last) in [(true, None), (false, Some(at(300)))] {
+            let mut log = three();
+            log.stopped(at(10), 2, false);
+            log.log_unreachable(at(11), 0, (NodeId(2), 1), true, true, true);
+            if returns {
+                log.started(at(12), 2, NodeId(2), 2);
+            }
+            log.stopped(at(300), 1, false);
+            assert_eq!(log.losses()[0].last, last);
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::fs;
 use tidings_sim::glossary::{meaning, metrics};
 use tidings_sim::html::{RunResult, page};
 use tidings_sim::run::{RunOptions, RunOutcome, RunSummary, run};
-use tidings_sim::scenario::Scenario;
+use tidings_sim::scenario::{Expect, Scenario};
 use tidings_sim::sweep;
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/figures");
@@ -32,8 +32,13 @@ fn every_figure_has_a_scenario_with_a_known_answer_above_zero() {
     for entry in fs::read_dir(FOLDER).expect("it exists") {
         let name = entry.expect("it can be read").file_name().into_string().expect("text");
         let (_, scenario) = scenario(&name);
-        let outcome = run(&scenario, 1, RunOptions::default());
+        let mut outcome = run(&scenario, 1, RunOptions::default());
         assert!(outcome.is_pass() || scenario.known_to_fail.is_some(), "{name}: {:#?}", outcome.failures);
+        // A percentile of few events is stated only if it has a limit.
+        let mut with_percentiles = scenario.clone();
+        let percentiles = metrics().filter(|figure| figure.contains("_p9"));
+        with_percentiles.expect.extend(percentiles.map(|figure| Expect { figure, at_least: Some(0.0), at_most: None }));
+        outcome.figures = run(&with_percentiles, 1, RunOptions::default()).figures;
         for (figure, value) in &outcome.figures {
             let related = scenario.expect.iter().filter(|limit| measurement(&limit.figure) == measurement(figure));
             let Some(limit) = related.min_by_key(|limit| limit.figure != *figure) else { continue };
@@ -59,7 +64,7 @@ fn the_summary_and_the_report_name_the_healing_and_the_member_that_was_in_no_vie
     let result = RunResult::new(&text, Vec::new(), &scenario, summary.outcomes[0].clone());
     let report = page(&[("run".to_owned(), serde_json::from_value(serde_json::json!(result)).expect("a result"))]);
     let (open, _) = report.split_once("<details>").expect("the rest is folded");
-    for (shown, healing) in [(&*answer, "the cluster healed: all views"), (open, "The cluster is whole again")] {
+    for (shown, healing) in [(&*answer, "the cluster healed within"), (open, "The cluster has healed")] {
         assert!(shown.contains(healing) && shown.contains("in no other view: 1. The longest was host 8"), "{shown}");
         assert!(shown.contains("partition at 5s") && shown.contains("first noticed"), "{shown}");
     }
@@ -126,7 +131,7 @@ fn a_longer_interval_notices_an_even_partition_later_and_loses_more_calls() {
     let axis = "probe_interval=450ms,2s,10s".parse().expect("well formed");
     let rows = sweep::sweep(text, "x", &[axis], 1, 8, false).expect("it is valid");
     for name in ["fault1_noticed_first_ms", "fault1_noticed_last_ms", "calls_lost_share", "wrong_view_node_s"] {
-        assert!(rows.is_sorted_by(|one, next| one.figures[name].mean < next.figures[name].mean), "{name}");
+        assert!(rows.is_sorted_by(|one, next| one.figures[name].value() < next.figures[name].value()), "{name}");
     }
     let report = page(&[("x".to_owned(), serde_json::from_value(serde_json::json!(rows)).expect("a result"))]);
     for shown in [sweep::table(&rows), report] {

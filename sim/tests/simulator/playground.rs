@@ -116,8 +116,36 @@ fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
 fn the_detection_time_is_measured_while_pauses_keep_the_views_wrong() {
     let mut playground = Playground::new(24).expect("24 are allowed");
     let trials = try_out(&mut playground, ["450ms", "80ms", "2s", "7s"]);
-    assert_eq!(json!(playground.snapshot())["history"][0]["known_after_ms"], Value::Null);
     assert!(trials[0]["detected_ms"].is_u64(), "{trials}");
+    assert_eq!(json!(playground.snapshot())["history"][0]["known_after_ms"], trials[0]["detected_ms"]);
+}
+
+#[test]
+fn a_cable_and_a_rack_have_their_own_times_and_a_rack_that_was_cut_off_has_none() {
+    let times = |commands: &[PlayCommand]| {
+        let trial = after(commands)["trials"][0].take();
+        ["detected_ms", "rack_detected_ms"].map(|name| trial[name].as_u64())
+    };
+    let [cable, rack] = times(&[PullCable(1), Repair]);
+    assert!(cable.is_some() && rack.is_none());
+    assert_eq!(times(&[PullCable(1), Repair, CutRack(3), KillRack(3)]), [cable, None]);
+    assert!(matches!(times(&[PullCable(1), Repair, KillRack(3)]), [same, Some(100..)] if same == cable));
+}
+
+#[test]
+fn a_short_cut_causes_no_needless_ejection() {
+    let mut playground = Playground::new(24).expect("24 are allowed");
+    for (command, ms) in [(CutRack(2), 1_200), (ConnectRack(2), 10_000)] {
+        playground.apply(command).expect("the command is valid");
+        playground.advance(Duration::from_millis(ms));
+    }
+    assert_eq!(json!(playground.snapshot())["trials"][0]["ejections"], 0);
+}
+
+#[test]
+fn the_rows_stay_when_the_number_of_members_changes() {
+    let trials = after(&[PullCable(1), Reset(12)])["trials"].take();
+    assert!(trials[0]["members"] == 12 && trials[1]["members"] == 8 && trials[1]["detected_ms"].is_u64(), "{trials}");
 }
 
 #[test]

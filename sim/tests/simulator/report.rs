@@ -37,8 +37,8 @@ fn a_report_opens_with_the_scenario_and_its_main_figures() {
     let report = report(&[&[]]);
     let (open, folded) = report.split_once("<details>").expect("the rest is folded");
     assert!(open.contains("<h2>Ten members meet &lt;every&gt; fault.</h2>"), "{open}");
-    assert_eq!(open.matches("<h3>").count(), 4);
-    assert!(open.contains("The cluster is whole again"), "{open}");
+    assert_eq!(open.matches("<h3>").count(), 5);
+    assert!(open.contains("The cluster has healed"), "{open}");
     assert!(open.contains("All members know of a crash") && !open.contains("_ms"), "{open}");
     assert!(folded.contains("<code>two_minds_max_ms</code><small>Time for which"));
 }
@@ -98,4 +98,32 @@ fn damaged_frames_still_give_a_chart() {
     for at_s in ["[0, 1]", "[1e17, 100000000000000016]"] {
         assert!(report_of_file("{}", at_s).contains("<svg"));
     }
+}
+
+#[test]
+fn a_heading_does_not_describe_a_cluster_that_the_command_line_has_changed() {
+    let report = report(&[&[("topology.nodes", "12")]]);
+    assert!(report.contains("<h2>run, with topology.nodes=12</h2>"), "{report}");
+}
+
+#[test]
+fn the_chart_marks_each_needless_ejection() {
+    let text = "lasts = '20s'\ntopology.nodes = 8\ntimeline = [{ at = '5.1s', lasts = '700ms', freeze = '3' }]";
+    let scenario = Scenario::parse(text, "pause").expect("it is valid");
+    let outcome = run(&scenario, 1, RunOptions { records_frames: true, ..RunOptions::default() });
+    assert_eq!(outcome.figures["ejections"], 1.0);
+    let result = serde_json::json!(RunResult::new(text, Vec::new(), &scenario, outcome));
+    let report = page(&[("run".to_owned(), serde_json::from_value(result).expect("a result can be read again"))]);
+    assert!(report.contains(">ejection</text>"), "{report}");
+}
+
+#[test]
+fn a_sweep_names_its_scenario_and_marks_the_settings_that_failed() {
+    let text = "lasts = '10s'\ntopology.nodes = 5\ntimeline = [{ at = '2s', crash = 'any 1' }]\n\
+        expect = [{ figure = 'detect_last_max_ms', at_most = '1s' }]";
+    let axis = "probe_interval=250ms,4s".parse().expect("well formed");
+    let rows = serde_json::json!(sweep::sweep(text, "mine", &[axis], 1, 6, false).expect("it is valid"));
+    let report = page(&[("sweep".to_owned(), serde_json::from_value(rows).expect("a result can be read again"))]);
+    assert!(report.contains("The scenario mine, with the seeds 1 to 6"), "{report}");
+    assert!(report.contains(">4s, failed</text>") && report.contains(">250ms</text>"), "{report}");
 }

@@ -24,7 +24,8 @@ struct Ended {
 impl Ended {
     #[track_caller]
     fn figure(&self, name: &str) -> f64 {
-        let value = self.text.lines().find_map(|line| line.trim().strip_prefix(name)?.trim().parse().ok());
+        let value =
+            self.text.lines().find_map(|line| line.trim().strip_prefix(name)?.split_whitespace().next()?.parse().ok());
         value.unwrap_or_else(|| panic!("no {name}: {self:?}"))
     }
 
@@ -170,7 +171,7 @@ fn the_report_of_a_partition_leads_with_healing_and_marks_the_repair() {
     let (at_s, what) = film.acts.last().expect("the faults end");
     assert_eq!(((at_s - film.at_s[0]).round(), what.as_str()), (35.0, "all faults end"));
     let result = ResultFile::Run(Box::new(RunResult::new(ISOLATED, Vec::new(), &scenario, outcome)));
-    assert!(page(&[("x".to_owned(), result)]).contains("<h3>The cluster is whole again</h3>"));
+    assert!(page(&[("x".to_owned(), result)]).contains("<h3>The cluster has healed</h3>"));
 }
 
 #[test]
@@ -274,4 +275,34 @@ fn the_help_lists_the_commands_for_maintainers_apart() {
     let text = sim("", "--help").text;
     let (for_users, rest) = text.split_once("Commands to maintain").expect("there are two groups");
     assert!(for_users.contains("\n  tune ") && !for_users.contains("fuzz") && rest.contains("\n  fuzz "), "{text}");
+}
+
+#[test]
+fn no_command_overwrites_its_input_and_a_wrong_path_is_named() {
+    for line in ["report s.toml -o ./s.toml", "run s.toml --result s.toml", "tune s.toml --out a --html a"] {
+        sim(HEAD, line).must_be(2, "would be overwritten");
+    }
+    sim(HEAD, "run s.toml --result no/dir.json").must_be(1, "no/dir.json cannot be written");
+}
+
+#[test]
+fn the_ejections_of_a_new_cluster_are_a_count_and_no_part_of_the_rate() {
+    let text = "lasts = '10m'\ntopology.nodes = 20\ntimeline = [{ every = '1s', lasts = '700ms', freeze = 'any 1' }]";
+    let ended = sim(text, "run s.toml");
+    assert!(ended.figure("ejections_at_start") > 0.0 && ended.figure("ejections_per_hour") == 0.0, "{ended:?}");
+}
+
+#[test]
+fn the_percentile_of_several_runs_is_that_of_all_their_crashes() {
+    let text = "lasts = '8s'\ntopology.nodes = 4\ntuning.probe_interval = '1s'\n\
+        timeline = [{ at = '2s', crash = 'any 1' }]";
+    let many = sim(text, "run s.toml --seeds 100");
+    assert!(many.figure("detect_last_p99_ms") > 1.4 * many.figure("detect_last_mean_ms"), "{many:?}");
+    assert!(!sim(text, "run s.toml --seeds 99").text.contains("detect_last_p99_ms"));
+}
+
+#[test]
+fn a_sweep_counts_the_crashes_that_were_never_noticed() {
+    let text = "lasts = '200s'\ntopology.nodes = 6\ntimeline = [{ every = '20s', lasts = '2s', crash = 'any 1' }]";
+    sim(text, "sweep s.toml --grid probe_interval=8s --seeds 3").must_be(0, " of 33 noticed)");
 }

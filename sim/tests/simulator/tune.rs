@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tidings_sim::scenario::Scenario;
 use tidings_sim::tune::{TuneQuestion, TuneRequirements, advise};
 
@@ -61,16 +61,37 @@ fn each_kind_of_long_pause_gets_its_setting_which_holds_with_other_seeds() {
     assert!(page == again && !page.contains("NaN") && !page.contains("<script"));
 }
 
-/// Members learn a pause within a run. That hid the ejections of new members, and those by pauses that are forgotten.
 #[test]
-fn every_pause_counts_as_a_first_one_which_machine_pause_tolerates() {
+fn the_ejections_of_a_new_cluster_are_a_count_and_a_rate_that_was_not_seen_is_not_shown() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (code, text) = sim(dir.path(), "tune --nodes 8 --pauses 400ms/100s --seeds 1 --candidates 2 --out a.json");
-    assert!(code == 0 && text.contains("--tuning machine_pause=400ms"), "{text}");
-    assert!(text.contains("Every pause counts as a member's first"), "{text}");
-    // The run has 120 pauses, and only 8 of them are really a member's first.
+    let (code, text) = sim(dir.path(), "tune --nodes 20 --pauses 700ms/30s --seeds 1 --candidates 1 --out a.json");
+    assert!(code == 0 && text.contains("\nKeep ") && !text.contains("all wishes are met"), "{text}");
+    assert!(text.contains("(not shown, wish: 1/month)") && text.contains("of a new cluster"), "{text}");
     let result = json(&dir.path().join("a.json"));
-    assert!(row(&result, "is_in_use")["ejections"].as_u64() > Some(30), "{text}");
+    assert_eq!(result["verdicts"], json!({"detection": "met", "ejections": "not_shown", "traffic": "met"}));
+    assert!(result["start"]["ejections"].as_u64() > Some(0) && row(&result, "is_in_use")["ejections"] == 0, "{text}");
+}
+
+#[test]
+fn one_ejection_a_month_is_shown_for_members_that_do_not_pause() {
+    let (code, text) = sim(Path::new("."), "tune --nodes 6 --loss 1% --seeds 1");
+    assert!(code == 0 && text.contains("all wishes are met") && text.contains("lost packets in a row"), "{text}");
+}
+
+#[test]
+fn crashes_are_measured_after_the_members_have_learnt_their_rare_pauses() {
+    let (_, text) = sim(Path::new("."), "tune --nodes 10 --process-pauses 800ms/30m --detect-p99 1s --candidates 1");
+    assert!(text.contains("(NOT MET, wish: 1.00 s)"), "{text}");
+}
+
+#[test]
+fn traffic_that_the_instances_cause_counts_and_is_named() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let scenario = "lasts = '60s'\ntopology.nodes = 6\nworkload = { record_bytes = '2KiB', changes_per_s = 10.0 }";
+    fs::write(dir.path().join("busy.toml"), scenario).expect("it can be written");
+    let (code, text) = sim(dir.path(), "tune busy.toml --seeds 1");
+    assert!(code == 1 && text.contains("(NOT MET, wish: 20.00 kbit/s)"), "{text}");
+    assert!(text.contains("Instances and their changes cause"), "{text}");
 }
 
 #[test]
@@ -79,14 +100,14 @@ fn ejections_by_rare_pauses_follow_their_frequency() {
     // Six pauses a month cannot eject more than six members.
     let (code, text) = sim(Path::new("."), &format!("{question} 2s/730h"));
     assert!(code == 0 && text.contains("\nKeep "), "{text}");
-    assert!(text.contains("60 in 60 pauses of 2s, so at most 1.4/week with 95 % confidence"), "{text}");
+    assert!(text.contains("30 in 30 pauses of 2s, so below 1.4/week"), "{text}");
 
     let dir = tempfile::tempdir().expect("a directory");
     let (code, text) = sim(dir.path(), &format!("{question} 2s/72h --candidates 3 --html a.html"));
     assert!(code == 0 && text.contains("--tuning machine_pause=2s"), "{text}");
     let page = fs::read_to_string(dir.path().join("a.html")).expect("it was written");
     // More calls fail with the answer, so the user learns how to keep the settings.
-    for words in ["0 in 60 pauses", "otherwise 0 in", "relax the wishes to about --ejections 3/day"] {
+    for words in [" pauses of 2s, so below", "otherwise 0 in", "relax the wishes to about --ejections 3/day"] {
         assert!(text.contains(words) && page.contains(words), "no {words} in {text}");
     }
 }
@@ -123,14 +144,17 @@ fn settings_in_use_that_fit_are_kept_and_named() {
 
 #[test]
 fn wishes_that_conflict_stand_side_by_side_with_nothing_to_paste() {
-    let (code, text) = sim(Path::new("."), "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s");
+    let (code, text) = sim(Path::new("."), "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 1kbit/s");
     assert!(code == 1 && text.contains("that meet all wishes.\nIn use: probe_interval 450ms"), "{text}");
     assert!(text.contains("ejections,traffic  detection,ejections\n") && !text.contains("[tuning]"), "{text}");
     let confirmed = text.lines().rfind(|line| line.trim_start().starts_with("confirmed ")).expect("a line of choices");
     assert!(confirmed.split_whitespace().rev().take(2).eq(["yes", "yes"]), "{text}");
     assert!(text.contains("Pick one"), "{text}");
-    let relaxed =
-        text.split_once("relax the wishes to about ").and_then(|(_, rest)| rest.split_once(',')).expect("a way out").0;
+    let relaxed = text
+        .split_once("relax the wishes to about ")
+        .and_then(|(_, rest)| rest.split_once(".\n"))
+        .expect("a way out")
+        .0;
     let (code, text) = sim(Path::new("."), &format!("tune --nodes 8 --seeds 1 --detect-p99 1s {relaxed}"));
     assert_eq!(code, 0, "{text}");
 }
@@ -144,26 +168,27 @@ fn a_choice_that_there_was_no_time_to_confirm_says_so() {
     let advice = advise(&TuneQuestion::new(scenario, wishes), false, &|| asked.fetch_add(1, Ordering::Relaxed) > 60);
     let text = advice.expect("the settings in use were measured").to_string();
     assert!(text.contains("not confirmed may owe its figures to luck") && text.contains("raise --time-max"), "{text}");
+    assert!(text.contains("too few for a percentile") && !text.contains("99 of 100"), "{text}");
     assert!(!text.contains("misses only one wish") && !text.contains("[tuning]"), "{text}");
 }
 
 #[test]
 fn ranked_settings_that_cost_calls_are_offered_with_their_price() {
     let dir = tempfile::tempdir().expect("a directory");
-    let question = "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s --rank traffic,ejections";
+    let question = "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 1kbit/s --rank traffic,ejections";
     let (code, text) = sim(dir.path(), &format!("{question} --out a.json --html a.html"));
     let page = fs::read_to_string(dir.path().join("a.html")).expect("it was written");
     for shown in [&text, &page] {
         assert!(code == 1 && shown.contains("The price: ") && shown.contains("--tuning"), "{shown}");
     }
     let result = json(&dir.path().join("a.json"));
-    assert!(row(&result, "is_answer")["bytes_per_s"].as_f64() <= Some(62.5), "{text}");
+    assert!(row(&result, "is_answer")["packet_bytes_per_s"].as_f64() <= Some(125.0), "{text}");
     assert!(!page.contains("class=\"chosen\""));
 }
 
 #[test]
 fn settings_that_meet_all_wishes_are_offered_although_they_detect_later() {
-    let question = "tune --nodes 12 --rtt 1ms --detect-p99 5s --budget 1kbit/s --partition-p95 5s --seeds 1";
+    let question = "tune --nodes 12 --rtt 1ms --detect-p99 5s --budget 1.8kbit/s --partition-p95 5s --seeds 1";
     let (code, text) = sim(Path::new("."), question);
     assert!(code == 0 && text.contains("--tuning probe_interval=800ms"), "{text}");
     assert!(text.contains("The price: a crash is known") && text.contains("95 of 100 partitions within"), "{text}");
@@ -176,12 +201,12 @@ fn a_partition_that_is_noticed_too_late_misses_its_wish() {
 }
 
 #[test]
-fn a_search_that_is_cut_short_recommends_nothing_and_states_no_percentile() {
-    let (code, text) = sim(Path::new("."), "tune --nodes 8 --pauses 2s/20s --candidates 1");
+fn a_search_that_is_cut_short_recommends_nothing() {
+    let (code, text) = sim(Path::new("."), "tune --nodes 8 --pauses 2s/10m --detect-p99 1m --candidates 1");
     assert_eq!(code, 1, "{text}");
     assert!(text.contains("ended before an answer was confirmed") && text.contains("raise --candidates"), "{text}");
     assert!(text.contains("relax the wishes to about --ejections") && !text.contains("[tuning]"), "{text}");
-    assert!(text.contains("too few for a percentile") && !text.contains("99 of 100"), "{text}");
+    assert!(text.contains("(NOT MET, wish: 1/month)"), "{text}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ import http from 'node:http';
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
 
-const { SIM, PORT, REPORT, SHOTS, CHROMIUM } = process.env;
+const { SIM, PORT, REPORTS, SHOTS, CHROMIUM } = process.env;
 const HOME = `http://127.0.0.1:${PORT}/`;
 
 function check(holds, what) {
@@ -76,6 +76,7 @@ async function aHundredMembers(page) {
   const simulatedMs = async () => (await (await fetch(`${HOME}snapshot`)).json()).now_ms;
   await page.getByLabel('Members').first().selectOption('100');
   await page.getByText('All 100 members').waitFor();
+  check(await page.locator('#trials').getByText('earlier, 24 members').count() > 1, 'another size keeps the rows');
   const [from, realFrom] = [await simulatedMs(), performance.now()];
   await press(page, 'Kill a rack', 'killed rack D');
   await press(page, 'Cut off a rack', 'cut off rack C');
@@ -86,10 +87,48 @@ async function aHundredMembers(page) {
   await page.screenshot({ path: `${SHOTS}/playground-100.png`, fullPage: true });
 }
 
-const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-const sim = spawn(SIM, ['play', '--port', PORT], { stdio: ['ignore', 'pipe', 'inherit'] });
-try {
+async function doubleClick(page) {
+  await page.getByRole('button', { name: 'Kill a rack' }).dblclick({ delay: 150 });
+  await page.getByRole('status').filter({ hasText: /killed rack D.*knew within/ }).waitFor();
+  const { history } = await (await fetch(`${HOME}snapshot`)).json();
+  check(history.length === 1, `a double click kills one rack: ${JSON.stringify(history)}`);
+  await press(page, 'Repair everything', 'repaired');
+}
+
+async function startSimulator() {
+  sim = spawn(SIM, ['play', '--port', PORT], { stdio: ['ignore', 'pipe', 'inherit'] });
   await once(sim.stdout, 'data', { signal: AbortSignal.timeout(30000) });
+}
+
+async function outage(page) {
+  sim.kill();
+  await page.getByText('The simulator does not answer').waitFor();
+  await page.getByLabel('Packet loss').selectOption('50');
+  await startSimulator();
+  await page.getByText('this is a new cluster').waitFor();
+  check(await page.getByLabel('Packet loss').inputValue() === '0', 'after an outage, the menu shows what holds');
+}
+
+/** No label of a chart may cover a point, and on a wide screen no table is out of view. */
+async function report(page, name) {
+  await page.goto(`file://${REPORTS}/${name}.html`);
+  for (const folded of await page.getByText('All figures').all()) await folded.press('Enter');
+  await inspect(page, name);
+  const covering = await page.evaluate(() => [...document.querySelectorAll('svg')].flatMap((svg) => {
+    const points = [...svg.querySelectorAll('circle, .failed')].map((point) => point.getBoundingClientRect());
+    const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top + 2 < b.bottom && b.top < a.bottom - 2;
+    const covers = (text) => points.some((point) => overlap(text.getBoundingClientRect(), point));
+    return [...svg.querySelectorAll('text')].filter(covers).map((text) => text.textContent);
+  }));
+  check(!covering.length, `no label of ${name} covers a point: ${covering}`);
+  const widths = await page.locator('table').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().right));
+  check(widths.every((right) => right <= 1280), `the tables of ${name} are in view: ${widths}`);
+}
+
+let sim;
+const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+try {
+  await startSimulator();
   const [foreign] = await once(http.get(HOME, { headers: { host: 'example.com' }, agent: false }), 'response');
   check(foreign.resume().statusCode === 403, 'a foreign Host is refused');
   const page = await browser.newPage();
@@ -102,17 +141,17 @@ try {
   const bytes = await page.evaluate(() => performance.getEntries()
     .filter((one) => one.initiatorType !== 'fetch').reduce((sum, one) => sum + (one.decodedBodySize ?? 0), 0));
   check(bytes > 0 && bytes <= 300000, `the page has ${bytes} bytes`);
+  await doubleClick(page);
   await breakAndRepair(page);
   await otherSettings(page);
   await aHundredMembers(page);
   // The browser logs the one refusal that `otherSettings` asks for.
   const isRefusal = problems.length === 1 && String(problems[0]).includes('status of 400');
   check(isRefusal, `there is no external request and no other error: ${problems}`);
-  sim.kill();
-  await page.getByText('The simulator does not answer').waitFor();
-  await page.goto(`file://${REPORT}`);
-  await page.getByText('All figures').press('Enter');
-  await inspect(page, 'report');
+  await outage(page);
+  for (const name of ['runs', 'sweep', 'tune']) await report(page, name);
+  await page.getByRole('heading', { name: 'By machine_pause' }).waitFor();
+  check(await page.locator('svg text', { hasText: 'in use' }).count() === 3, 'each plot has the settings in use');
 } finally {
   sim.kill();
   await browser.close();

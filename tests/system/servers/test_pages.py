@@ -22,5 +22,9 @@ def test_the_page_of_the_agent(browser, machine):
 def test_the_playground_and_the_report(browser, simulator, machine):
     machine.run(simulator, "run", "single-crash", "--result", "default.json")
     machine.run(simulator, "run", "single-crash", "--set", "probe_interval=1s", "--result", "slow.json")
-    machine.run(simulator, "report", "default.json", "slow.json", "-o", "report.html")
-    browser.drive(machine, HERE / "playground.mjs", SIM=simulator, PORT="24000", REPORT=machine.folder / "report.html")
+    machine.run(simulator, "report", "default.json", "slow.json", "-o", "runs.html")
+    rows = machine.run(simulator, "sweep", "single-crash", "--grid", "probe_interval=0.25s,0.3s,1s", "--format", "json")
+    (machine.folder / "sweep.json").write_text(rows)
+    machine.run(simulator, "report", "sweep.json", "-o", "sweep.html")
+    machine.run(simulator, "tune", "--nodes", "8", "--pauses", "2s/1h", "--html", "tune.html")
+    browser.drive(machine, HERE / "playground.mjs", SIM=simulator, PORT="24000", REPORTS=machine.folder)

@@ -382,9 +382,10 @@ pub fn estimate(estimate: &Estimate) -> String {
         detect_worst_ms: u64,
         idle_packets_per_s: f64,
         idle_bytes_per_s: f64,
+        assumed_members: usize,
         note: &'static str,
     }
-    let Estimate { detect_p50, detect_p99, detect_worst, packets_per_s, bytes_per_s } = estimate;
+    let Estimate { detect_p50, detect_p99, detect_worst, packets_per_s, bytes_per_s, conditions } = estimate;
     let ms = |span: &Duration| span.as_millis() as u64;
     let rounded = |rate: &f64| (rate * 10.0).round() / 10.0;
     text(&Line {
@@ -395,6 +396,7 @@ pub fn estimate(estimate: &Estimate) -> String {
         detect_worst_ms: ms(detect_worst),
         idle_packets_per_s: rounded(packets_per_s),
         idle_bytes_per_s: rounded(bytes_per_s),
+        assumed_members: conditions.members,
         note: super::table::ESTIMATE_NOTE,
     })
 }

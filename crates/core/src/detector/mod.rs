@@ -96,7 +96,7 @@ pub use settings::DetectorSettings;
 pub(crate) use settings::PROBE_INTERVAL_MIN;
 use stall_figures::StallFigures;
 pub(crate) use stalls::MeasuredStall;
-pub use stalls::STALL_FIGURE_MAX;
+pub use stalls::{STALL_FIGURE_MAX, STALL_PERIOD};
 use suspicion::Suspicions;
 pub use suspicion::{SUSPICIONS_MAX, SUSPICIONS_WHILE_CUT_OFF_MAX};
 

@@ -31,6 +31,8 @@ pub(crate) struct StallFigures {
     in_last_heartbeat: Option<StallFigureList>,
     /// What that list was made from. `None` once the figure of another member has changed.
     last_basis: Option<ListBasis>,
+    /// The time that a simulator has let pass for the figures alone.
+    skipped: Duration,
 }
 
 /// What a list depends on, beside the figures of other members.
@@ -43,7 +45,13 @@ struct ListBasis {
 
 impl StallFigures {
     pub(super) fn new(now: Time) -> Self {
-        Self { own: OwnStalls::new(now), listed: BTreeMap::new(), in_last_heartbeat: None, last_basis: None }
+        Self {
+            own: OwnStalls::new(now),
+            listed: BTreeMap::new(),
+            in_last_heartbeat: None,
+            last_basis: None,
+            skipped: Duration::ZERO,
+        }
     }
 
     /// The figure of another member; zero if none is known.
@@ -69,7 +77,7 @@ impl StallFigures {
     /// The stall to expect of a member with this figure. A new one has not met its stalls yet, so it begins with the
     /// usual figure.
     pub(crate) fn expected(&self, figure: Duration, known_for: Duration, roster: &Roster) -> Duration {
-        if known_for < STALL_PERIOD { figure.max(self.usual(roster)) } else { figure }
+        if known_for + self.skipped < STALL_PERIOD { figure.max(self.usual(roster)) } else { figure }
     }
 
     /// The largest figure that is usual.
@@ -135,6 +143,22 @@ impl StallFigures {
         if self.listed.len() < before {
             self.last_basis = None;
         }
+    }
+}
+
+#[cfg(feature = "hostile")]
+impl StallFigures {
+    pub(crate) fn skip(&mut self, now: Time, span: Duration) {
+        self.own.skip(now, span);
+        self.skipped += span;
+    }
+
+    pub(crate) fn limit_listed(&mut self, true_figure: impl Fn(NodeId) -> Duration) {
+        self.last_basis = None;
+        self.listed.retain(|id, (figure, _)| {
+            *figure = true_figure(*id).min(*figure);
+            !figure.is_zero()
+        });
     }
 }
 

@@ -14,7 +14,7 @@ const FIGURE_STEP: Duration = Duration::from_millis(100);
 
 /// A stall counts fully until the end of the next such period, and half as much in each further one. A member is new
 /// until it has run for one period.
-pub(super) const STALL_PERIOD: Duration = Duration::from_secs(30 * 60);
+pub const STALL_PERIOD: Duration = Duration::from_secs(30 * 60);
 
 /// A report about this member that arrives this soon after a stall is taken to be about that stall.
 const REPORTED_WITHIN: Duration = Duration::from_secs(1);
@@ -63,6 +63,17 @@ impl OwnStalls {
         if now >= self.period_ends {
             *self = Self { earlier: self.current.max(self.earlier / 2), ..Self::new(now) };
         }
+    }
+
+    /// Decays as if `span` had passed too.
+    #[cfg(feature = "hostile")]
+    pub(super) fn skip(&mut self, now: Time, mut span: Duration) {
+        while let Some(rest) = span.checked_sub(self.period_ends.since(now)) {
+            self.period_ends = now;
+            self.decay(now);
+            span = rest;
+        }
+        self.period_ends = now + (self.period_ends.since(now) - span);
     }
 
     pub(crate) fn figure(&self) -> Duration {

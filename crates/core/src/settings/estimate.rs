@@ -55,6 +55,8 @@ pub struct Estimate {
     pub packets_per_s: f64,
     /// UDP payload that a member sends while nothing happens, sealed, in bytes per second.
     pub bytes_per_s: f64,
+    /// What the estimate is made for.
+    pub conditions: Conditions,
 }
 
 impl Estimate {
@@ -79,6 +81,7 @@ impl Estimate {
             detect_worst: after(1.0, slow),
             packets_per_s: idle.iter().fold(0.0, |sum, part| sum + part.packets),
             bytes_per_s: idle.iter().fold(0.0, |sum, part| sum + part.bytes),
+            conditions: *conditions,
         }
     }
 }
@@ -87,7 +90,9 @@ impl fmt::Display for Estimate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [p50, p99, worst] = [self.detect_p50, self.detect_p99, self.detect_worst].map(|span| span.as_secs_f64());
         write!(f, "all members know of a crash after {p50:.2} s (p50), {p99:.2} s (p99), {worst:.2} s (worst); ")?;
-        write!(f, "an idle member sends {:.1} packets and {:.0} bytes a second", self.packets_per_s, self.bytes_per_s)
+        write!(f, "an idle member sends {:.1} packets and {:.0} bytes a second", self.packets_per_s, self.bytes_per_s)?;
+        let loss = if self.conditions.answered < 1.0 { "with" } else { "without" };
+        write!(f, "; this is for {} members {loss} packet loss", self.conditions.members)
     }
 }
 
@@ -151,6 +156,7 @@ mod tests {
     #[test]
     fn default_settings_detect_within_a_second_and_usually_in_a_third_of_it() {
         let promise = Estimate::of(&Tuning::default(), &Profile::Lan.conditions());
+        assert!(promise.to_string().ends_with("for 100 members without packet loss"), "{promise}");
         let ms = |span: Duration| span.as_millis();
         assert!((300..350).contains(&ms(promise.detect_p50)), "{promise}");
         assert!((950..1_050).contains(&ms(promise.detect_worst)), "{promise}");

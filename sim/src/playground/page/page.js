@@ -37,10 +37,15 @@ let snapshot;
 let viewer = 0;
 let tiles = [];
 let queue = Promise.resolve();
+/** Whether an exchange has failed since the last snapshot. A menu may then show a choice that never arrived. */
+let hasFailed = false;
 
 /** Exchanges run one after another, so that an old snapshot never replaces a newer one. */
 function send(command) {
-  queue = queue.then(() => exchange(command)).then(receive).catch((error) => write($('error'), error.message));
+  queue = queue.then(() => exchange(command)).then(receive).catch((error) => {
+    hasFailed = true;
+    write($('error'), error.message);
+  });
   return queue;
 }
 
@@ -56,10 +61,15 @@ function sendSettings(event) {
 function receive(next) {
   const withoutTime = (one) => JSON.stringify({ ...one, now_ms: 0 });
   const hasChanged = withoutTime(next) !== withoutTime(snapshot);
-  snapshot = next;
+  if (hasFailed) {
+    for (const menu of document.querySelectorAll('select')) delete menu.dataset.shown;
+    if (next.now_ms < snapshot?.now_ms) write($('notice'), 'The simulator was restarted, so this is a new cluster.');
+  } else if (next.history.length) write($('notice'), '');
+  const isOutdated = hasChanged || hasFailed;
+  [snapshot, hasFailed] = [next, false];
   write($('error'), '');
   write($('clock'), `now: ${seconds(next.now_ms)}`);
-  if (hasChanged) draw();
+  if (isOutdated) draw();
 }
 
 function draw() {
@@ -159,12 +169,14 @@ function drawSettings() {
 }
 
 function trialRow({ settings, ...figures }, index) {
-  const measured = figures.detected_ms === null ? 'not measured' : exactSeconds(figures.detected_ms);
+  const measured = (ms) => (ms === null ? 'not measured' : exactSeconds(ms));
+  const estimate = `estimate: ${exactSeconds(figures.estimated_detection_ms)}`;
+  const rack = figures.rack_detected_ms === null ? '' : `; a whole rack: ${measured(figures.rack_detected_ms)}`;
   const cells = [
-    [`${settings.probe_interval}, ${settings.probe_timeout}`, index ? 'earlier' : 'now'],
+    [`${settings.probe_interval}, ${settings.probe_timeout}`, `${index ? 'earlier' : 'now'}, ${figures.members} members`],
     settings.pause === '0s' ? ['none', ''] : [figures.pauses, `${settings.pause} every ${settings.pause_every}`],
     [figures.ejections, ''],
-    [measured, `estimate for one host: ${exactSeconds(figures.estimated_detection_ms)}`],
+    [measured(figures.detected_ms), estimate + rack],
     [figures.estimated_packets_per_s.toFixed(1), 'estimate'],
   ];
   const row = create('tr');
@@ -201,11 +213,14 @@ function drawGrid() {
   });
 }
 
-/** A button without a command is marked as disabled, but keeps the keyboard focus. */
+/**
+ * A button without a command is marked as disabled, but keeps the keyboard focus. It has another command after a click,
+ * so the second click of a double click does nothing.
+ */
 function offer(button, command, text = button.textContent) {
   write(button, text);
   button.ariaDisabled = String(!command);
-  button.onclick = () => command && send(command);
+  button.onclick = ({ detail }) => command && detail < 2 && send(command);
 }
 
 /** Writes only changes, because a screen reader announces each write to a live region. */

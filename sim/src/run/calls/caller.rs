@@ -138,7 +138,7 @@ impl CallingMember {
         }
         let Some(fault) = route.fault else { return };
         if route.works {
-            totals.add_healing(fault, after);
+            totals.add_healing(fault, route.since, after);
         } else if !self.is_isolated {
             totals.add_notice(fault, after);
         }

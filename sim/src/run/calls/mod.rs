@@ -11,7 +11,6 @@ mod totals;
 
 use tidings_core::time::Time;
 
-use super::metrics::RunMetrics;
 use crate::fault_figures::FaultNumber;
 use crate::world::report_log::StartKey;
 use crate::world::{HostIndex, World};
@@ -103,11 +102,11 @@ impl CallMeter {
         changed
     }
 
-    pub(super) fn record(mut self, world: &mut World, metrics: &mut RunMetrics) {
+    pub(super) fn finish(mut self, world: &mut World) -> CallTotals {
         self.update(world, None);
         for caller in self.callers.into_iter().flatten() {
             caller.finish(&mut self.totals);
         }
-        self.totals.record(metrics);
+        self.totals
     }
 }

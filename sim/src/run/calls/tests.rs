@@ -54,7 +54,7 @@ fn the_lost_calls_of_random_histories_are_those_of_sampled_views() {
             (0..world.host_count()).for_each(|host| model.sample(host, world, world.now() == began));
             runner.follow_agenda_until(world.now() + SAMPLE_EVERY).expect("the timeline is valid");
         }
-        runner.record_metrics();
+        runner.record_calls(end, end);
         for (name, sampled) in [("calls_lost_share", model.lost), ("calls_no_instance_share", model.no_instance)] {
             let sampled = sampled / model.calls;
             let computed = runner.metrics.get(name).expect("members have called");

@@ -9,7 +9,7 @@ use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::run::metrics::{RunMetrics, ms};
 
 /// Calls are counted in seconds of one caller.
-pub(super) struct CallTotals {
+pub(in crate::run) struct CallTotals {
     end: Time,
     calls_s: f64,
     lost: LostCalls,
@@ -28,6 +28,9 @@ struct FaultTotals {
     lost: LostCalls,
     noticed: ReactionTimes,
     healed: ReactionTimes,
+    /// When it last ended, and when the last of its members called each other again.
+    last_end: Time,
+    healed_at: Time,
 }
 
 /// How soon views followed the beginning or the end of a fault, over all pairs of a caller and a callee.
@@ -64,11 +67,23 @@ impl CallTotals {
         self.faults.entry(fault).or_default().noticed.add(after);
     }
 
-    pub(super) fn add_healing(&mut self, fault: FaultNumber, after: Option<Duration>) {
-        self.faults.entry(fault).or_default().healed.add(after);
+    pub(super) fn add_healing(&mut self, fault: FaultNumber, end: Time, after: Option<Duration>) {
+        let fault = self.faults.entry(fault).or_default();
+        fault.healed.add(after);
+        fault.last_end = fault.last_end.max(end);
+        fault.healed_at = fault.healed_at.max(end + after.unwrap_or_default());
     }
 
-    pub(super) fn record(&self, metrics: &mut RunMetrics) {
+    /// Gives the faults that ended last one healing time: until the views were `whole` and all calls were back.
+    pub(in crate::run) fn heal_last_fault(&mut self, end: Time, whole: Time) -> Duration {
+        let took = self.faults.values().map(|fault| fault.healed_at).fold(whole, Time::max).since(end);
+        for fault in self.faults.values_mut().filter(|fault| fault.last_end == end) {
+            fault.healed.slowest = fault.healed.slowest.map(|slowest| slowest.max(took));
+        }
+        took
+    }
+
+    pub(in crate::run) fn record(&self, metrics: &mut RunMetrics) {
         let share = |seconds: f64| (self.calls_s > 0.0).then(|| seconds / self.calls_s);
         metrics.record_some("calls_lost_share", share(self.lost.all_s()));
         metrics.record_some("calls_avoidable_share", share(self.lost.avoidable_s));

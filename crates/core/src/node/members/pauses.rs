@@ -70,3 +70,25 @@ impl Node {
         }
     }
 }
+
+/// # Simulated age
+/// With these, a simulator gives members the stall figures of hours in seconds.
+#[cfg(feature = "hostile")]
+#[doc(hidden)]
+impl Node {
+    /// Lets the own figure decay for this time, and returns it. The cost grows with the time.
+    pub fn skip_stall_time(&mut self, span: Duration) -> Duration {
+        self.detector.stalls.skip(self.clock.now(), span);
+        self.detector.stalls.own.figure()
+    }
+
+    /// Lowers the figures of other members to those that they have now.
+    pub fn limit_stall_figures(&mut self, true_figure: impl Fn(NodeId) -> Duration) {
+        self.detector.stalls.limit_listed(true_figure);
+    }
+
+    /// Counts a stall of this length as measured.
+    pub fn assume_stall(&mut self, length: Duration) {
+        self.detector.stalls.own.note(MeasuredStall { ended: Time::ZERO, at_least: length, at_most: length });
+    }
+}

@@ -1,0 +1,89 @@
+//! The stopping rule: counts ejections until the wish is shown to be met or missed, or until that costs too much. Cost
+//! is simulated members times seconds, so that the answer does not depend on the machine.
+
+use rayon::prelude::*;
+
+use super::figures::{TimingFigures, WishVerdict};
+use super::forced_losses;
+use super::measure::{TrialObserver, TrialPlan};
+use super::wishes::{Wish, WishLimits};
+
+/// The most that is spent for each of `--seeds`, if that can show the wish. It takes about 20 s of CPU time.
+const SHOWING_MEMBER_S: f64 = 1_000_000.0;
+
+/// What is spent otherwise, to find settings that are clearly worse than wished.
+const LOOKING_MEMBER_S: f64 = 120_000.0;
+
+const RUN_MEMBER_S: f64 = 24_000.0;
+
+/// The runs between two looks at the limits.
+const RUNS_PER_BATCH: usize = 4;
+
+/// What ejections are counted for: a kind of forced pauses by its index, or with `None` the rest of the timeline.
+type EjectionCause = Option<usize>;
+
+impl TrialPlan {
+    /// Adds runs to `figures`, which have some of each kind. Ends early if the time is up.
+    pub(super) fn count_ejections(
+        &self,
+        figures: &mut TimingFigures,
+        wishes: &WishLimits,
+        observer: &dyn TrialObserver,
+    ) -> Result<(), String> {
+        let wish = wishes.limit(Wish::Ejections);
+        let mut seeds = (0..).map(|index| self.effort.first_seed.wrapping_add(index));
+        if self.is_steady && figures.ejections == 0 && self.life.timeline.iter().all(|s| s.get_ref().every.is_none()) {
+            let packets_per_s = figures.packets_per_s * self.life.topology.nodes as f64 / self.share_of_members;
+            let seed = seeds.next().expect("they never end");
+            figures.forced_losses = forced_losses::measure(&self.life, packets_per_s, wish, seed)?;
+        }
+        let lives = self.effort.lives as f64;
+        let can_show = self.cost_of_showing(figures, wish) <= SHOWING_MEMBER_S * lives;
+        let budget = if can_show { SHOWING_MEMBER_S } else { LOOKING_MEMBER_S } * lives;
+        let mut spent = 0.0;
+        while spent < budget && figures.verdict(Wish::Ejections, wishes) == WishVerdict::NotShown && !observer.is_over()
+        {
+            let open = self.open_causes(figures, wish);
+            let batch = open.iter().cycle().take(RUNS_PER_BATCH.max(open.len())).map(|(cause, _)| *cause);
+            let batch: Vec<_> = batch.zip(&mut seeds).collect();
+            let cost: f64 = batch.iter().map(|(cause, _)| self.cost_of_run(*cause)).sum();
+            let runs: Vec<_> = batch.into_par_iter().map(|(cause, seed)| self.run_cause(cause, seed)).collect();
+            for of_run in runs {
+                figures.merge(&of_run?);
+            }
+            spent += cost.max(RUN_MEMBER_S);
+            observer.note_run(cost / budget);
+        }
+        Ok(())
+    }
+
+    /// The causes whose upper limit is above their even share of the wish, each with the factor by which it is.
+    fn open_causes(&self, figures: &TimingFigures, wish: f64) -> Vec<(EjectionCause, f64)> {
+        let forced = figures.forced_pauses.iter().enumerate().map(|(at, one)| (Some(at), one.ejections_below()));
+        let share = wish / (self.forced.len() + 1) as f64;
+        let all = forced.chain([(None, figures.other_ejections_below())]);
+        all.map(|(cause, below)| (cause, below / share)).filter(|(_, factor)| *factor > 1.0).collect()
+    }
+
+    /// What it costs to show the wish, if no further run has an ejection.
+    fn cost_of_showing(&self, figures: &TimingFigures, wish: f64) -> f64 {
+        let spent = |cause: EjectionCause| match cause {
+            Some(at) => self.forced[at].member_s() * figures.forced_pauses[at].simulated as f64,
+            None => figures.hours * 3_600.0 * self.life.topology.nodes as f64 / self.share_of_members,
+        };
+        self.open_causes(figures, wish).into_iter().map(|(cause, factor)| spent(cause) * factor).sum()
+    }
+
+    fn cost_of_run(&self, cause: EjectionCause) -> f64 {
+        let life = self.life.topology.nodes as f64 * self.life.lasts.0.as_secs_f64();
+        cause.map_or(life, |at| RUN_MEMBER_S.max(self.forced[at].member_s()))
+    }
+
+    fn run_cause(&self, cause: EjectionCause, seed: u64) -> Result<TimingFigures, String> {
+        let Some(at) = cause else { return Ok(self.run_unforced(seed)?.0) };
+        let mut figures = TimingFigures::default();
+        figures.forced_pauses = self.forced.iter().map(|forced| forced.figures).collect();
+        figures.forced_pauses[at] = self.forced[at].run(RUN_MEMBER_S, seed)?.0;
+        Ok(figures)
+    }
+}
