@@ -149,7 +149,7 @@ struct LongRuns {
     detections_ms: Vec<f64>,
     /// The lower limit of the rate, with 95 % confidence.
     ejections_per_month_above: f64,
-    /// In whole packets.
+    /// In whole packets, in an hour without crashes.
     bytes_per_s: f64,
 }
 
@@ -173,8 +173,8 @@ impl LongRuns {
         let ejections = total(&outcomes, "ejections") - total(&outcomes, "ejections_at_start");
         let hours = RUNS as f64 * long.lasts.0.as_secs_f64() / 3_600.0;
         let per_hour = (count_above(ejections as u64) / hours).max(rare_ejections_per_hour_above(scenario));
-        let bytes =
-            total(&outcomes, "bytes_per_s_mean") + total(&outcomes, "packets_per_s_mean") * PACKET_OVERHEAD_BYTES;
+        let quiet = runs(&Scenario { lasts: Span::from_secs(AGE_S), ..scenario.clone() }, RUNS);
+        let bytes = total(&quiet, "bytes_per_s_mean") + total(&quiet, "packets_per_s_mean") * PACKET_OVERHEAD_BYTES;
         Self { detections_ms, ejections_per_month_above: per_hour * HOURS_PER_MONTH, bytes_per_s: bytes / RUNS as f64 }
     }
 }

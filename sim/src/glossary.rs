@@ -147,6 +147,7 @@ pub fn with_unit(metric: &str, value: f64) -> String {
     let (value, unit) = match metric {
         _ if metric.ends_with("_ms") && value >= 1e3 => (value / 1e3, " s"),
         _ if metric.ends_with("_ms") => (value, " ms"),
+        _ if metric.ends_with("_node_s") => (value, " member-seconds"),
         _ if metric.ends_with("_s") => (value, " s"),
         _ if metric.starts_with("bytes_") => (value, " bytes/s"),
         _ if metric.starts_with("packets_") => (value, " packets/s"),

@@ -11,6 +11,9 @@ use crate::statistics::{self, Mean, count_below, quantile, suffice_for};
 /// These say nothing about several runs.
 const ONLY_OF_ONE_RUN: [&str; 1] = ["unlisted_host"];
 
+/// A figure of fewer events says little, so a table gives their number.
+const FEW_EVENTS: usize = 20;
+
 /// What the figures of a run were computed from.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct FigureBasis {
@@ -59,7 +62,9 @@ impl PooledFigure {
 
     /// The value with its interval or its limit, and with the events that it leaves out.
     pub(crate) fn text(&self, number: impl Fn(f64) -> String) -> String {
-        self.value().map_or_else(|| "never".to_owned(), &number) + &self.caveat(number)
+        let few = self.events.filter(|events| *events < FEW_EVENTS && self.unnoticed.is_none());
+        let caveat = few.map_or_else(|| self.caveat(&number), |events| format!(" (of only {events})"));
+        self.value().map_or_else(|| "never".to_owned(), &number) + &caveat
     }
 
     pub(crate) fn caveat(&self, number: impl Fn(f64) -> String) -> String {

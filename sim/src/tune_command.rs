@@ -128,6 +128,8 @@ impl TuneArgs {
 }
 
 pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
+    let inputs = args.scenario.iter().chain(&args.rtt).map(Path::new);
+    output_files::check(args.out.iter().chain(&args.html), inputs)?;
     let mut question = TuneQuestion::new(args.scenario().map_err(CommandFailure::Wrong)?, args.wishes());
     question.candidates = args.candidates.into();
     question.seeds = args.seeds.into();
@@ -136,7 +138,6 @@ pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     question.crashes_per_month = args.crashes.per_month();
     question.partition_p95 = args.partition_p95;
     question.has_neighbours = args.out.is_some() || args.html.is_some();
-    output_files::check(args.out.iter().chain(&args.html), args.scenario.iter().map(Path::new))?;
     #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]
     let begin = Instant::now();
     let is_over = || begin.elapsed() >= args.time_max.0;

@@ -13,9 +13,15 @@ use crate::run::{RunFrames, RunOutcome, story};
 use crate::scenario::{Scenario, about, first_sentence};
 use crate::sweep::{in_words, is_field_of_scenario};
 
+const EARLIER_MEANINGS: &str = "This file is from a release before 0.2.0. Its healing time ends when the views are \
+    equal, which can be before the members call each other again. Its rate of ejections includes the start.";
+
 /// The contents of the file that `run --result` writes.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct RunResult {
+    /// The version of the format. Releases before 0.2.0 wrote none.
+    #[serde(default)]
+    format: u32,
     #[serde(default)]
     about: String,
     /// What the command line changed in the scenario. The description does not know of these changes.
@@ -45,6 +51,8 @@ fn without_absent_figures<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
 }
 
 impl RunResult {
+    const FORMAT: u32 = 2;
+
     /// The result of a run of `scenario`, which is the scenario file `text` with the settings in `changed`.
     pub fn new(text: &str, changed: Vec<(String, String)>, scenario: &Scenario, outcome: RunOutcome) -> Self {
         let RunOutcome { seed, hash, failures, figures, simulated_s, film, .. } = outcome;
@@ -52,7 +60,20 @@ impl RunResult {
         let zones = scenario.network().zones.into();
         let steps = scenario.timeline.iter().take(MEASURED_STEPS_MAX.into());
         let steps = steps.map(|step| story::fault_name(step.get_ref())).collect();
-        Self { about: about(text), changed, settings, zones, steps, seed, hash, failures, figures, simulated_s, film }
+        Self {
+            format: Self::FORMAT,
+            about: about(text),
+            changed,
+            settings,
+            zones,
+            steps,
+            seed,
+            hash,
+            failures,
+            figures,
+            simulated_s,
+            film,
+        }
     }
 
     fn figure(&self, metric: &str) -> String {
@@ -89,12 +110,13 @@ impl RunResult {
     fn pass_or_fail(&self, name: &str) -> String {
         let changed = each(&self.changed, |(name, value)| escape(&format!(", {name}={value}")));
         let run = format!("<p><b>{}</b> (seed {}{changed}):", escape(name), self.seed);
-        let unlisted = each(unlisted_members(&self.figures), |line| format!("<p>{line}</p>"));
+        let earlier = (self.format < Self::FORMAT).then(|| EARLIER_MEANINGS.to_owned());
+        let notes = each(unlisted_members(&self.figures).into_iter().chain(earlier), |line| format!("<p>{line}</p>"));
         if self.failures.is_empty() {
-            return format!("{run} <b class=\"ok\">all checks passed</b></p>{unlisted}");
+            return format!("{run} <b class=\"ok\">all checks passed</b></p>{notes}");
         }
         let failures = each(&self.failures, |failure| format!("<li>{}</li>", escape(failure)));
-        format!("{run} <b class=\"fail\">failed</b></p><ul>{failures}</ul>{unlisted}")
+        format!("{run} <b class=\"fail\">failed</b></p><ul>{failures}</ul>{notes}")
     }
 }
 

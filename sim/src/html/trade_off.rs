@@ -53,8 +53,8 @@ fn tried(advice: &TuneAdvice) -> String {
     let lines: Vec<_> = advice.candidates.iter().map(|row| advice.cells(row)).collect();
     let table = table(&advice.columns(), &lines);
     let members = advice.members;
-    let legend = advice.legend();
-    format!("<h3>All settings that were tried, with {members} members</h3>\n{table}<small>{legend}</small>\n")
+    let legend = advice.legend().replace("\n  ", " ").replace('\n', "<br>");
+    format!("<h3>All settings that were tried, with {members} members</h3>\n{table}<p><small>{legend}</small></p>\n")
 }
 
 /// The settings in which the answer or a choice differs from those in use, or else the interval and the timeout.

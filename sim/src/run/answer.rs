@@ -49,7 +49,7 @@ impl<'a> Answer<'a> {
         let mut lines = vec![format!("A cluster of {nodes} members runs for {lasts}.")];
         lines.extend(story::steps(self.scenario));
         if self.runs.len() > 1 {
-            let basis = "Counts are sums, times the worst, and each fault is from its costliest run.";
+            let basis = "Counts are sums, times the worst, and lost calls and each fault are from the costliest run.";
             lines.push(format!("It ran with {} seeds. {basis}", self.runs.len()));
         }
         lines
@@ -108,6 +108,7 @@ impl<'a> Answer<'a> {
     fn lost_calls(&self) -> Option<String> {
         let run = self.worst_run("calls_lost_share")?;
         let lost = run.worst("calls_lost_share")?;
+        let lost = if self.runs.len() > 1 { format!("In the worst run, {lost}") } else { lost };
         let causes = match (run.worst("calls_avoidable_share"), run.worst("calls_no_instance_share")) {
             (Some(avoidable), Some(rest)) => format!("{avoidable} because a view was outdated, and {rest} because"),
             (None, _) => "all because".to_owned(),

@@ -28,8 +28,17 @@ pub(crate) fn learnable_pause(step: &Step) -> Option<Duration> {
     Some(lasts.0).filter(|lasts| *lasts <= STALL_FIGURE_MAX)
 }
 
-/// Those of these pauses that the settings do not wait out, each with its members.
+/// Whether this step has pauses that members never learn.
+pub(crate) fn has_unlearnable_pause(step: &Step) -> bool {
+    (step.freeze.is_some() || step.block.is_some()) && learnable_pause(step).is_none()
+}
+
+/// The learnable pauses that the settings do not wait out, each with its members. There are none beside other pauses,
+/// whose ejections must not pass as those of the start.
 pub(crate) fn pauses_to_learn(scenario: &Scenario) -> Vec<(HostSelector, Duration)> {
+    if scenario.timeline.iter().any(|step| has_unlearnable_pause(step.get_ref())) {
+        return Vec::new();
+    }
     let settings = scenario.tuning.tuning().detector;
     let uncovered = |step: &Step| {
         let allowed = settings.machine_pause.max(if step.is_stop() { settings.process_pause } else { Duration::ZERO });
@@ -66,6 +75,9 @@ impl LearningWatch {
         let (learnt_at, at_start) = self.end.unwrap_or((end, all));
         let has_start = !self.pauses.is_empty();
         metrics.record_watched("ejections_at_start", has_start.then_some(at_start as f64));
-        metrics.record_rate("ejections_per_hour", all - at_start, end.since(learnt_at).as_secs_f64() / 3_600.0);
+        // A limit for the rate does not hold in a run that has only had its start.
+        if self.end.is_some() || all == 0 {
+            metrics.record_rate("ejections_per_hour", all - at_start, end.since(learnt_at).as_secs_f64() / 3_600.0);
+        }
     }
 }

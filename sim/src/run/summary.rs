@@ -39,22 +39,22 @@ impl<'a> RunSummary<'a> {
     /// The metrics, one on each line: the values of a single run, or the figures of several.
     pub fn metrics(&self) -> String {
         let figures = pool(&Vec::from_iter(&self.outcomes));
-        let number = |value: f64| format!("{value:.3}");
+        let number = |value: f64| format!("{value:.*}", if value > 0.0 && value < 0.1 { 5 } else { 3 });
         if let [only] = &self.outcomes[..] {
             let nodes = self.scenario.topology.nodes;
             let head = format!("{}: seed {}, {nodes} nodes, hash {}\n", self.name, only.seed, only.hash);
             let lines = only.figures.iter().map(|(name, value)| {
                 let is_partial = |figure: &&PooledFigure| figure.unnoticed.is_some() || name.ends_with("_hour");
                 let caveat = figures.get(name).filter(is_partial).map(|figure| figure.caveat(number));
-                format!("  {name:<28} {value:>14.3}{}\n", caveat.unwrap_or_default())
+                format!("  {name:<28} {:>14}{}\n", number(*value), caveat.unwrap_or_default())
             });
             return head + &lines.collect::<String>();
         }
         let line = |(name, figure): (&String, &PooledFigure)| {
             let values = || self.outcomes.iter().filter_map(|run| run.figures.get(name).copied());
             let basis = match (figure.events, values().reduce(f64::min).zip(values().reduce(f64::max))) {
-                (Some(events), _) => format!(" of {events} values"),
-                (None, Some((least, most))) => format!(" from {least:.3} to {most:.3}"),
+                (Some(events), _) => format!(" among {events} events"),
+                (None, Some((least, most))) => format!(" from {} to {}", number(least), number(most)),
                 (None, None) => String::new(),
             };
             let value = figure.value().map_or_else(|| "never".to_owned(), number);

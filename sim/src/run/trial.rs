@@ -168,7 +168,7 @@ pub(crate) fn start(scenario: &Scenario, seed: u64) -> Result<ClusterStart, Stri
 }
 
 /// Adds the pauses of a repeated `step` to a steady timeline, `count` times and at least `apart`. For the stall
-/// figures, the time of the step passes between them.
+/// figures, the time of the step passes between them. Also returns the most members that one has stopped.
 ///
 /// # Errors
 /// As for [`run`].
@@ -178,15 +178,18 @@ pub(crate) fn forced_pauses(
     step: &Step,
     count: u64,
     apart: Duration,
-) -> Result<LifeTrial, String> {
+) -> Result<(LifeTrial, usize), String> {
     let every = step.every.filter(|_| learnable_pause(step).is_some()).unwrap_or_default().0;
     with_joined_cluster(scenario, seed, |runner| {
         runner.age(&[step])?;
-        runner.measure_forced(count, apart, |runner, waited| {
+        let mut members = 0;
+        let life = runner.measure_forced(count, apart, |runner, waited| {
             runner.cluster.world.skip_stall_time(every.saturating_sub(waited).min(STALL_PERIOD * PERIODS_TO_FORGET));
             let fault = runner.cluster.fault_of(step)?.expect("a pause is a fault");
+            members = members.max(fault.hosts().map_or(0, <[_]>::len));
             runner.cluster.begin_fault(&fault, step)
-        })
+        })?;
+        Ok((life, members))
     })
 }
 

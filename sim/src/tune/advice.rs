@@ -243,7 +243,7 @@ fn about_start(ClusterStart { ejections, lasts, is_over }: ClusterStart) -> Opti
         if is_over { "until its members had learnt their pauses" } else { "and its members were still learning" };
     (ejections > 0).then(|| {
         format!(
-            "Ejections in the first {} s of a new cluster, {until}: {ejections}. The rate leaves these out. A \
+            "Ejections in the first {} s of a new cluster, {until}: {ejections}. The rate is for later times. A \
              machine_pause as long as the pauses avoids them.",
             lasts.0.as_secs()
         )

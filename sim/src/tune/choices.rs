@@ -32,7 +32,8 @@ impl TuneAdvice {
         let relaxed: Vec<_> = confirmed.iter().filter_map(|row| self.relaxed_for(row)).collect();
         let mut lines = Vec::new();
         if !confirmed.is_empty() {
-            lines.push("Each confirmed choice below misses only one wish, and that by the least.".to_owned());
+            let names: Vec<_> = self.nearest.iter().map(|nearest| nearest.given_up.name()).collect();
+            lines.push(format!("Each confirmed choice below misses only one wish: {}.", names.join(", or ")));
         }
         if !relaxed.is_empty() && !self.is_offered() {
             let pick =

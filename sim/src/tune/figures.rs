@@ -150,7 +150,9 @@ impl TimingFigures {
     /// The lower and the upper limit that the runs prove.
     pub(super) fn limits(&self, wish: Wish) -> (f64, f64) {
         let (above, below) = match wish {
-            Wish::Detection if self.is_of_format_2 => (Some(self.against_wish(wish)), self.detect_p99_below_ms),
+            Wish::Detection if self.is_of_format_2 => {
+                (Some(self.against_wish(wish)), self.has_percentile().then(|| self.against_wish(wish)))
+            }
             Wish::Detection => (Some(self.detect_p99_above_ms.unwrap_or(f64::INFINITY)), self.detect_p99_below_ms),
             Wish::Ejections => (Some(self.ejections_above()), Some(self.ejections_below())),
             Wish::Traffic => (Some(self.seen(wish)), Some(self.seen(wish))),
@@ -196,6 +198,7 @@ impl TimingFigures {
                 Some(ours) => {
                     ours.simulated += theirs.simulated;
                     ours.ejections += theirs.ejections;
+                    ours.members = ours.members.max(theirs.members);
                 }
                 None => self.forced_pauses.push(*theirs),
             }

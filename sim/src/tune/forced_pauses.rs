@@ -7,9 +7,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::wishes::HOURS_PER_MONTH;
-use super::world::paused_at_random;
+use super::world::{is_steady, is_steady_step};
 use crate::run::trial::{self, LifeTrial};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Workload};
 use crate::statistics::{count_above, count_below};
 use crate::timeline::Step;
 use crate::units::Span;
@@ -42,7 +42,7 @@ pub(super) struct ForcedPauseFigures {
     pub(super) per_month: f64,
     pub(super) simulated: u64,
     pub(super) ejections: u64,
-    /// How many members stand still in each, if that is known.
+    /// The most members that stood still in one, if that is known.
     pub(super) members: Option<usize>,
 }
 
@@ -51,9 +51,10 @@ impl ForcedPauseFigures {
         self.ejections as f64 / self.simulated as f64 * self.per_month
     }
 
-    /// The upper limit of the rate. A pause ejects no more members than it stops.
+    /// The upper limit of the rate. A pause may eject all members that it stops at once, but no more.
     pub(super) fn ejections_below(&self) -> f64 {
-        let each = count_below(self.ejections) / self.simulated as f64;
+        let at_once = self.members.unwrap_or(1).max(1) as u64;
+        let each = count_below(self.ejections.div_ceil(at_once)) * at_once as f64 / self.simulated as f64;
         let each = self.members.map_or(each, |members| each.min(members as f64));
         self.ejections_per_month().max(each * self.per_month)
     }
@@ -63,14 +64,18 @@ impl ForcedPauseFigures {
     }
 }
 
-/// Takes those pauses out of a steady timeline that can be forced more often than they come. The scenario has
-/// `share_of_members` of the user's members.
+/// Takes those pauses out of a timeline that can be forced more often than they come. One that is not steady keeps all
+/// that come in each run. The scenario has `share_of_members` of the user's members.
 pub(super) fn take_forced(scenario: &mut Scenario, share_of_members: f64) -> Vec<ForcedPauses> {
+    let rarer_than = if is_steady(scenario) { Span::default() } else { scenario.lasts };
     let mut without_pauses = scenario.clone();
-    without_pauses.timeline.retain(|step| step.get_ref().every.is_none());
+    without_pauses.workload = Workload { instances: 0, ..Workload::default() };
+    without_pauses.tuning.messaging = None;
+    without_pauses.timeline.retain(|step| step.get_ref().every.is_none() && is_steady_step(step.get_ref()));
     let mut all = Vec::new();
     scenario.timeline.retain(|step| {
-        let forced = ForcedPauses::new(&without_pauses, step.get_ref(), share_of_members);
+        let rare = Some(step.get_ref()).filter(|step| is_steady_step(step) && step.every > Some(rarer_than));
+        let forced = rare.and_then(|step| ForcedPauses::new(&without_pauses, step, share_of_members));
         let is_frequent = forced.is_none();
         all.extend(forced);
         is_frequent
@@ -88,7 +93,7 @@ impl ForcedPauses {
             per_month: HOURS_PER_MONTH * 3_600.0 / every.0.as_secs_f64() / share_of_members,
             simulated: 0,
             ejections: 0,
-            members: paused_at_random(step),
+            members: None,
         };
         (every.0 > apart).then(|| Self { scenario: without_pauses.clone(), step: step.clone(), apart, figures })
     }
@@ -106,8 +111,8 @@ impl ForcedPauses {
     /// Makes a run of about this many members times seconds.
     pub(super) fn run(&self, member_s: f64, seed: u64) -> Result<(ForcedPauseFigures, LifeTrial), String> {
         let simulated = ((member_s / self.member_s()).round() as u64).max(PAUSES_PER_RUN_MIN);
-        let life = trial::forced_pauses(&self.scenario, seed, &self.step, simulated, self.apart)?;
-        Ok((ForcedPauseFigures { simulated, ejections: life.ejections, ..self.figures }, life))
+        let (life, members) = trial::forced_pauses(&self.scenario, seed, &self.step, simulated, self.apart)?;
+        Ok((ForcedPauseFigures { simulated, ejections: life.ejections, members: Some(members), ..self.figures }, life))
     }
 }
 
@@ -128,9 +133,22 @@ mod tests {
     fn pauses_are_forced_unless_they_come_as_often_and_their_ejections_follow_the_stated_frequency() {
         let (scenario, all) = forced(&[("2s", "6s"), ("2s", "73h")]);
         assert_eq!((all.len(), scenario.timeline.len(), all[0].scenario.timeline.len()), (1, 1, 0));
-        let with = |ejections| ForcedPauseFigures { ejections, simulated: 30, ..all[0].figures };
+        let with = |ejections| ForcedPauseFigures { ejections, simulated: 30, members: Some(1), ..all[0].figures };
         assert_eq!((with(15).ejections_per_month(), with(30).ejections_below()), (10.0, 20.0));
         assert!((1.9..2.1).contains(&with(0).ejections_below()), "three in 30");
+        assert_eq!(
+            ForcedPauseFigures { members: Some(2), ..with(0) }.ejections_below(),
+            2.0 * with(0).ejections_below()
+        );
+    }
+
+    #[test]
+    fn a_pause_that_is_rarer_than_a_run_is_forced_also_beside_other_faults() {
+        let text = "lasts = '1m'\ntopology.nodes = 10\ntimeline = [{ at = '9s', lasts = '1s', loss = '9%' }, \
+            { every = '20s', lasts = '2s', freeze = 'any 1' }, { every = '73h', lasts = '2s', freeze = 'any 1' }]";
+        let mut scenario = Scenario::parse(text, "waves").expect("it is valid");
+        let all = take_forced(&mut scenario, 1.0);
+        assert_eq!((all.len(), all[0].figures.per_month, scenario.timeline.len()), (1, 10.0, 2));
     }
 
     #[test]

@@ -13,7 +13,7 @@ use super::forced_pauses::{ForcedPauses, take_forced};
 use super::small_cluster::{smaller, without_join};
 use super::wishes::{Wish, WishLimits};
 use super::world::{is_steady, paused_at_random};
-use crate::run::learning::pauses_to_learn;
+use crate::run::learning::{has_unlearnable_pause, pauses_to_learn};
 use crate::run::trial::{self, ClusterStart, FIRST_CRASH_AFTER, MemberTraffic, TrialParts};
 use crate::scenario::Scenario;
 use crate::timeline::Step;
@@ -31,7 +31,7 @@ const THROTTLED_EVERY: Duration = Duration::from_secs(30);
 const THROTTLED_WARM_UP: Duration = Duration::from_secs(60);
 
 /// How long the traffic of the whole cluster is measured, if the ejections are counted in a smaller one.
-const WHOLE_TRAFFIC_FOR: Duration = Duration::from_secs(60);
+const WHOLE_TRAFFIC_FOR: Duration = Duration::from_secs(30);
 
 /// At most one member in this many crashes in a run, so that the cluster keeps about its size.
 const MEMBERS_PER_CRASH: usize = 4;
@@ -132,9 +132,8 @@ impl TrialPlan {
         let mut life = without_join(smaller(scenario).unwrap_or_else(|| scenario.clone()));
         let crashes = if effort.has_all_members { without_join(scenario.clone()) } else { life.clone() };
         let share_of_members = life.topology.nodes as f64 / scenario.topology.nodes as f64;
-        let mut forced = Vec::new();
+        let forced = take_forced(&mut life, share_of_members);
         if is_steady {
-            forced = take_forced(&mut life, share_of_members);
             life.lasts = steady_life(&life, effort.member_s);
         }
         let member_s = life.topology.nodes as f64 * life.lasts.0.as_secs_f64();
@@ -193,7 +192,8 @@ impl TrialPlan {
     /// Counts the ejections of a new cluster. `None` if it has no pauses to learn.
     pub(super) fn measure_start(&self) -> Result<Option<ClusterStart>, String> {
         let seed = self.effort.first_seed;
-        let small = smaller(&self.crashes).unwrap_or_else(|| self.crashes.clone());
+        let mut small = smaller(&self.crashes).unwrap_or_else(|| self.crashes.clone());
+        small.timeline.retain(|step| !has_unlearnable_pause(step.get_ref()));
         let has_start = !pauses_to_learn(&small).is_empty();
         let start = has_start.then(|| trial::start(&self.for_run(&small, seed), seed)).transpose()?;
         let scaled = |ejections: u64| (ejections as f64 / self.share_of_members).round() as u64;

@@ -3,7 +3,7 @@
 
 use rayon::prelude::*;
 
-use super::figures::{TimingFigures, WishVerdict};
+use super::figures::TimingFigures;
 use super::forced_losses;
 use super::measure::{TrialObserver, TrialPlan};
 use super::wishes::{Wish, WishLimits};
@@ -18,6 +18,10 @@ const RUN_MEMBER_S: f64 = 24_000.0;
 
 /// The runs between two looks at the limits.
 const RUNS_PER_BATCH: usize = 4;
+
+/// Each look is a further chance to err. So once there were ejections, a limit must clear the wish by this factor to
+/// end the count early.
+const EARLY_MARGIN: f64 = 2.0;
 
 /// What ejections are counted for: a kind of forced pauses by its index, or with `None` the rest of the timeline.
 type EjectionCause = Option<usize>;
@@ -41,9 +45,12 @@ impl TrialPlan {
         let can_show = self.cost_of_showing(figures, wish) <= SHOWING_MEMBER_S * lives;
         let budget = if can_show { SHOWING_MEMBER_S } else { LOOKING_MEMBER_S } * lives;
         let mut spent = 0.0;
-        while spent < budget && figures.verdict(Wish::Ejections, wishes) == WishVerdict::NotShown && !observer.is_over()
-        {
-            let open = self.open_causes(figures, wish);
+        while spent < budget && !observer.is_over() {
+            let margin = if figures.seen(Wish::Ejections) > 0.0 { EARLY_MARGIN } else { 1.0 };
+            if figures.ejections_below() <= wish / margin || figures.ejections_above() > wish * margin {
+                break;
+            }
+            let open = self.open_causes(figures, wish / margin);
             let batch = open.iter().cycle().take(RUNS_PER_BATCH.max(open.len())).map(|(cause, _)| *cause);
             let batch: Vec<_> = batch.zip(&mut seeds).collect();
             let cost: f64 = batch.iter().map(|(cause, _)| self.cost_of_run(*cause)).sum();

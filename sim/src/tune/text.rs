@@ -25,17 +25,22 @@ impl TuneAdvice {
 
     /// What the columns mean.
     pub(crate) fn legend(&self) -> String {
-        let partition = "partition: the longest time until all members had noticed a split into halves.\n";
+        let is_never = |row: &AdviceRow| row.figures.broken.is_none() && row.figures.detect_mean_ms.is_none();
         let lines = [
-            "machine, process: the settings machine_pause and process_pause.",
-            "mean, slowest: the time until all members knew of a silent crash.",
-            "confirmed: measured again with new seeds, and with enough crashes for a percentile.",
-            "never: some member did not know of one after five minutes.",
-            "ejections: running members taken out. *: too high for the search, which then goes on.",
-            &self.call_model.legend(),
-            "worse: more calls fail than with the settings in use.",
+            (true, "machine, process: the settings machine_pause and process_pause."),
+            (true, "mean, slowest: the time until all members knew of a silent crash."),
+            (self.candidates.iter().any(is_never), "never: some member did not know of one after five minutes."),
+            (true, "confirmed: measured again with new seeds, and with enough crashes for a percentile."),
+            (true, "ejections: running members taken out."),
+            (
+                self.wishes.partition_p95_ms.is_some(),
+                "partition: the longest time until all members had noticed a split into halves.",
+            ),
+            (true, &self.call_model.legend()),
+            (true, "*: the figure, or its upper limit, misses your wish."),
+            (true, "worse: more calls fail than with the settings in use."),
         ];
-        self.wishes.partition_p95_ms.map_or("", |_| partition).to_owned() + &lines.join("\n")
+        lines.iter().filter_map(|(is_used, line)| is_used.then_some(*line)).collect::<Vec<_>>().join("\n")
     }
 
     /// What the search found, in one sentence.
@@ -45,11 +50,10 @@ impl TuneAdvice {
         match self.verdict {
             SearchResult::Fits => {
                 let verb = if answer.is_in_use { "Keep" } else { "Use" };
-                match self.verdicts.iter().find(|(_, verdict)| **verdict != WishVerdict::Met) {
-                    None => format!("{verb} {timing}: all wishes are met."),
-                    Some((wish, _)) => {
-                        format!("{verb} {timing}. The wish for {} is not shown; the others are met.", wish.name())
-                    }
+                let open = self.verdicts.iter().filter(|(_, verdict)| **verdict != WishVerdict::Met);
+                match open.map(|(wish, _)| wish.name()).collect::<Vec<_>>().join(" and ") {
+                    open if open.is_empty() => format!("{verb} {timing}: all wishes are met."),
+                    open => format!("{verb} {timing}. The wish for {open} is not shown; the others are met."),
                 }
             }
             SearchResult::CostsCalls => format!("The wishes can be met, but more calls would fail. In use: {timing}."),
@@ -68,7 +72,8 @@ impl TuneAdvice {
     pub(crate) fn figures(&self) -> Vec<(&'static str, Vec<String>)> {
         let figures = &self.answer_row().figures;
         let lines = self.wishes.stated().map(|wish| {
-            let limit = wish.written(self.wishes.limit(wish));
+            let written = |value| self.wishes.written(wish, value);
+            let limit = written(self.wishes.limit(wish));
             let verdict = match self.verdicts[&wish] {
                 WishVerdict::Met => "met",
                 WishVerdict::NotMet => "NOT MET",
@@ -78,16 +83,16 @@ impl TuneAdvice {
             let is_missed = self.verdicts[&wish] == WishVerdict::NotMet;
             let is_proven = figures.has_percentile() || (is_missed && !figures.is_of_format_2);
             let enough = if is_proven { "95 % confidence" } else { "too few for a percentile" };
-            let seen = wish.written(figures.seen(wish));
+            let seen = written(figures.seen(wish));
             let (value, basis) = match wish {
                 Wish::Detection => {
-                    let mean = wish.written(figures.detect_mean_ms.unwrap_or(f64::INFINITY));
+                    let mean = written(figures.detect_mean_ms.unwrap_or(f64::INFINITY));
                     let value = match figures.detect_slowest_ms {
                         Some(_) if is_missed && !figures.is_of_format_2 => {
-                            format!("over 1 of 100 crashes take {} or more", wish.written(above))
+                            format!("over 1 of 100 crashes take {} or more", written(above))
                         }
                         Some(_) if figures.has_percentile() => {
-                            format!("99 of 100 crashes within {}", wish.written(figures.against_wish(wish)))
+                            format!("99 of 100 crashes within {}", written(figures.against_wish(wish)))
                         }
                         Some(_) => format!("the slowest crash {seen}"),
                         None => "a crash was never known to all".to_owned(),
@@ -96,8 +101,8 @@ impl TuneAdvice {
                 }
                 Wish::Ejections => {
                     let (side, limit) = if is_missed { ("above", above) } else { ("below", below) };
-                    let value = format!("{seen} seen, {side} {} with 95 % confidence", wish.written(limit));
-                    (value, basis_of_ejections(figures))
+                    let value = format!("{seen} seen, {side} {} with 95 % confidence", written(limit));
+                    (value, basis_of_ejections(figures, |rate| (!is_missed).then(|| written(rate))))
                 }
                 Wish::Partition => {
                     let value = match figures.seen(wish) {
@@ -105,12 +110,12 @@ impl TuneAdvice {
                         _ if figures.has_percentile() => format!("95 of 100 partitions within {seen}"),
                         _ => format!("the slowest partition {seen}"),
                     };
-                    let mean = wish.written(figures.partition_mean_ms());
+                    let mean = written(figures.partition_mean_ms());
                     (value, format!("mean {mean}; {} partitions, {enough}", figures.partitions_ms.len()))
                 }
-                Wish::Traffic => match figures.packet_bytes_per_s.map(|bytes| wish.written(bytes)) {
+                Wish::Traffic => match figures.packet_bytes_per_s.map(|bytes| written(bytes)) {
                     Some(_) if !figures.is_of_format_2 => {
-                        let payload = wish.written(figures.bytes_per_s);
+                        let payload = written(figures.bytes_per_s);
                         (seen, format!("with IP and UDP headers and encryption; {payload} of it is payload"))
                     }
                     Some(whole) => (seen, format!("UDP payload; {whole} with IP and UDP headers and encryption")),
@@ -130,6 +135,13 @@ impl TuneAdvice {
             lines.push(
                 "The runs prove no lower rate of ejections. More --seeds lower the limit in proportion.".to_owned(),
             );
+        }
+        let is_unchecked = |row: &&AdviceRow| {
+            row.figures.has_percentile() && row.figures.meets(&self.wishes) && row.unsafe_because.is_none()
+        };
+        if let Some(row) = self.candidates.iter().find(is_unchecked).filter(|_| self.verdict == SearchResult::CutShort)
+        {
+            lines.push(format!("Not yet checked under other faults, such as partitions: {}.", row.settings()));
         }
         lines.extend(self.about_choices());
         if self.verdict == SearchResult::NothingFits {
@@ -160,7 +172,7 @@ impl TuneAdvice {
         };
         let in_use = self.candidates.iter().find(|row| row.is_in_use).and_then(|row| {
             let doubt = if row.figures.has_percentile() { "" } else { ", or further: their row is not confirmed" };
-            Some(format!("For the settings in use, relax the wishes to about {}{doubt}.", self.relaxed_for(row)?))
+            Some(format!("To keep the settings in use, relax the wishes to about {}{doubt}.", self.relaxed_for(row)?))
         });
         limit.map(str::to_owned).into_iter().chain(in_use)
     }
@@ -190,7 +202,7 @@ impl TuneAdvice {
         let name = wish.name();
         let timing = best.settings();
         (value > limit).then(|| {
-            let (value, limit) = (wish.written(value), wish.written(limit));
+            let (value, limit) = (self.wishes.written(wish, value), wish.written(limit));
             format!("The wish for {name} of {limit} is out of reach: the best was {value}, with {timing}.")
         })
     }
@@ -216,7 +228,7 @@ impl TuneAdvice {
         let whole = |text: String| if figures.broken.is_some() { "-".to_owned() } else { text };
         let cell = |wish: Wish| {
             let mark = if figures.against_wish(wish) > self.wishes.limit(wish) { "*" } else { " " };
-            whole(wish.written(figures.seen(wish)) + mark)
+            whole(self.wishes.written(wish, figures.seen(wish)) + mark)
         };
         let notes = [
             (row.is_answer && !row.is_in_use, "answer"),
@@ -241,12 +253,12 @@ impl TuneAdvice {
     }
 }
 
-/// A line for each kind of forced pauses, and one for all other causes.
-fn basis_of_ejections(figures: &TimingFigures) -> String {
-    let below = |rate| format!("so below {}", Wish::Ejections.written(rate));
+/// A line for each kind of forced pauses, and one for all other causes. `limit` writes their upper limits, if any.
+fn basis_of_ejections(figures: &TimingFigures, limit: impl Fn(f64) -> Option<String>) -> String {
+    let below = |rate| limit(rate).map(|limit| format!(", so below {limit}")).unwrap_or_default();
     let of_pauses = figures.forced_pauses.iter().map(|pauses| {
         let ForcedPauseFigures { ejections, simulated, lasts, .. } = pauses;
-        format!("{ejections} in {simulated} pauses of {lasts}, {}\n", below(pauses.ejections_below()))
+        format!("{ejections} in {simulated} pauses of {lasts}{}\n", below(pauses.ejections_below()))
     });
     let otherwise = if figures.forced_pauses.is_empty() { "" } else { "otherwise " };
     let exposure = match (figures.forced_losses.filter(|_| figures.limit_by_forced_losses().is_some()), figures.hours) {
@@ -256,7 +268,7 @@ fn basis_of_ejections(figures: &TimingFigures) -> String {
         (None, hours) if hours * 60.0 < 2.0 => format!("{:.0} seconds", hours * 3_600.0),
         (None, hours) => format!("{:.0} minutes", hours * 60.0),
     };
-    let others = format!("{otherwise}{} in {exposure}, {}", figures.ejections, below(figures.other_ejections_below()));
+    let others = format!("{otherwise}{} in {exposure}{}", figures.ejections, below(figures.other_ejections_below()));
     of_pauses.chain([others]).collect()
 }
 

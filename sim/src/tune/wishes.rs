@@ -94,13 +94,16 @@ impl Wish {
             Self::Ejections if value == 0.0 => "none".to_owned(),
             Self::Ejections => {
                 let (count, period) = per_period(value);
-                let steps =
-                    [(0.1, 1_000.0), (10.0, 10.0)].iter().find(|(below, _)| count < *below).map_or(1.0, |s| s.1);
-                format!("{}/{period}", (count * steps).round().max(1.0) / steps)
+                written_rate(count, period)
             }
             Self::Traffic => format!("{:.2} kbit/s", value * 8.0 / 1e3),
         }
     }
+}
+
+fn written_rate(count: f64, period: &str) -> String {
+    let steps = [(0.1, 1_000.0), (10.0, 10.0)].iter().find(|(below, _)| count < *below).map_or(1.0, |step| step.1);
+    format!("{}/{period}", (count * steps).round().max(1.0) / steps)
 }
 
 /// A monthly rate as a count in the shortest period that has at least one.
@@ -121,6 +124,16 @@ impl WishLimits {
             Wish::Traffic => self.required.bytes_per_s,
             Wish::Partition => self.partition_p95_ms.unwrap_or(f64::INFINITY),
         }
+    }
+
+    /// A value in the unit of its wish.
+    pub(crate) fn written(&self, wish: Wish, value: f64) -> String {
+        let limit = self.limit(wish);
+        if wish != Wish::Ejections || value == 0.0 || limit == 0.0 {
+            return wish.written(value);
+        }
+        let (count, period) = per_period(limit);
+        written_rate(value / limit * count, period)
     }
 
     /// These wishes with another limit for one of them.

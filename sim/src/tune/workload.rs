@@ -14,6 +14,9 @@ const ACTIONS: f64 = 300.0;
 const LASTS_MIN_S: f64 = 5.0;
 const LASTS_MAX_S: f64 = 120.0;
 
+/// Rarer actions are made this frequent, and their traffic is scaled back.
+const ACTIONS_PER_S_MIN: f64 = 0.5;
+
 /// The user's cluster, as the search simulates it.
 pub(super) struct SearchedCluster {
     pub(super) scenario: Scenario,
@@ -38,8 +41,13 @@ impl SearchedCluster {
         };
         let mut of_instances = MemberTraffic::default();
         if scenario.workload != idle.workload && (actions_per_s > 0.0 || !is_steady(&idle)) {
-            let (busy, idle) = rayon::join(|| traffic(scenario), || traffic(&idle));
-            of_instances = busy?.above(idle?);
+            let factor = if is_steady(&idle) { (ACTIONS_PER_S_MIN / actions_per_s).max(1.0) } else { 1.0 };
+            let mut busy = scenario.clone();
+            busy.workload.changes_per_s *= factor;
+            busy.workload.registrations_per_s *= factor;
+            busy.workload.withdrawals_per_s *= factor;
+            let (busy, idle) = rayon::join(|| traffic(&busy), || traffic(&idle));
+            of_instances = of_instances.plus(1.0 / factor, busy?.above(idle?));
         }
         // Where packets wait in a queue, the traffic delays the probes.
         let has_queues = scenario.network().base.bandwidth.is_some()

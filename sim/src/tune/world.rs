@@ -154,7 +154,12 @@ pub(super) fn is_steady(scenario: &Scenario) -> bool {
     let Workload { changes_per_s, registrations_per_s, withdrawals_per_s, lookups_per_s, .. } = scenario.workload;
     let is_idle = changes_per_s + registrations_per_s + withdrawals_per_s + lookups_per_s == 0.0
         && scenario.tuning.messaging.is_none();
-    let is_steady = |step: &Step| match step.every {
+    is_idle && scenario.timeline.iter().map(Spanned::get_ref).all(is_steady_step)
+}
+
+/// Whether a step repeats a pause for ever, or makes links worse for ever.
+pub(super) fn is_steady_step(step: &Step) -> bool {
+    match step.every {
         Some(every) => {
             let is_pause = PauseKind::of(step).is_some() && step.lasts.is_some();
             is_pause && step.times.is_none() && step.at.0 <= every.0.max(FIRST_CRASH_AFTER)
@@ -163,8 +168,7 @@ pub(super) fn is_steady(scenario: &Scenario) -> bool {
             let is_bad_link = step.loss.is_some() || step.loss_at.is_some() || step.slow.is_some();
             is_bad_link && step.lasts.is_none() && step.at.0 <= FIRST_CRASH_AFTER
         }
-    };
-    is_idle && scenario.timeline.iter().map(Spanned::get_ref).all(is_steady)
+    }
 }
 
 impl Pauses {

@@ -282,6 +282,7 @@ fn no_command_overwrites_its_input_and_a_wrong_path_is_named() {
     for line in ["report s.toml -o ./s.toml", "run s.toml --result s.toml", "tune s.toml --out a --html a"] {
         sim(HEAD, line).must_be(2, "would be overwritten");
     }
+    sim(HEAD, "tune --rtt s.toml --out s.toml").must_be(2, "would be overwritten");
     sim(HEAD, "run s.toml --result no/dir.json").must_be(1, "no/dir.json cannot be written");
 }
 
@@ -290,6 +291,9 @@ fn the_ejections_of_a_new_cluster_are_a_count_and_no_part_of_the_rate() {
     let text = "lasts = '10m'\ntopology.nodes = 20\ntimeline = [{ every = '1s', lasts = '700ms', freeze = 'any 1' }]";
     let ended = sim(text, "run s.toml");
     assert!(ended.figure("ejections_at_start") > 0.0 && ended.figure("ejections_per_hour") == 0.0, "{ended:?}");
+    let beside_long_pauses = text.replace("}]", "}, { every = '61s', lasts = '4s', freeze = 'any 1' }]");
+    let ended = sim(&beside_long_pauses, "run s.toml --set lasts=1m");
+    assert!(ended.figure("ejections_per_hour") > 0.0 && !ended.text.contains("ejections_at_start"), "{ended:?}");
 }
 
 #[test]

@@ -92,6 +92,11 @@ fn traffic_that_the_instances_cause_counts_and_is_named() {
     let (code, text) = sim(dir.path(), "tune busy.toml --seeds 1");
     assert!(code == 1 && text.contains("(NOT MET, wish: 20.00 kbit/s)"), "{text}");
     assert!(text.contains("Instances and their changes cause"), "{text}");
+
+    let rare = "lasts = '60s'\ntopology.nodes = 8\nworkload = { record_bytes = '60000B', changes_per_s = 0.004 }";
+    fs::write(dir.path().join("rare.toml"), rare).expect("it can be written");
+    let (_, text) = sim(dir.path(), "tune rare.toml --budget 3kbit/s --candidates 1");
+    assert!(text.contains("(NOT MET, wish: 3.00 kbit/s)"), "{text}");
 }
 
 #[test]
@@ -100,7 +105,7 @@ fn ejections_by_rare_pauses_follow_their_frequency() {
     // Six pauses a month cannot eject more than six members.
     let (code, text) = sim(Path::new("."), &format!("{question} 2s/730h"));
     assert!(code == 0 && text.contains("\nKeep "), "{text}");
-    assert!(text.contains("30 in 30 pauses of 2s, so below 1.4/week"), "{text}");
+    assert!(text.contains("30 in 30 pauses of 2s, so below 0.2/day"), "{text}");
 
     let dir = tempfile::tempdir().expect("a directory");
     let (code, text) = sim(dir.path(), &format!("{question} 2s/72h --candidates 3 --html a.html"));
