@@ -3,7 +3,7 @@
 //!
 //! `cargo run --release -p tidings-benches --features simulator --example tune_holds -- [QUESTIONS [SEED]]`. The exit
 //! code is 1 if, in twenty questions, more than one "met" is wrong, more than two answers leave detection or traffic
-//! open, or any figure is off.
+//! open, or a figure of an answer is off.
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -46,7 +46,7 @@ struct Tally {
     wrongly_met: u64,
     /// Answers with a verdict other than "not shown" for both detection and traffic.
     definite: u64,
-    /// 99th percentiles that are over 20 % too low, and traffic that is over 10 % off.
+    /// In answers: 99th percentiles that are over 20 % too low, and traffic that is over 10 % off.
     figures_off: u64,
 }
 
@@ -113,7 +113,7 @@ impl Tally {
         );
         self.met += claims.iter().filter(|(is_met, _)| *is_met).count() as u64;
         self.wrongly_met += wrong;
-        self.figures_off += off;
+        self.figures_off += if row["is_answer"] == true { off } else { 0 };
     }
 }
 

@@ -25,15 +25,13 @@ fn passing(http: &str) -> Vec<&'static str> {
 /// Ends an agent with this signal. Returns what gets calls after the next start.
 fn passing_after(signal: &str, change_last_run: impl FnOnce(&Path)) -> Vec<&'static str> {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let server = TcpListener::bind(ANY_PORT).expect("a free port");
-    // No run of this check changes its level within the test.
-    let address = server.local_addr().expect("it is bound");
-    let check = format!("tcp:{address} initial=passing failures=100 successes=100");
+    // No run of this check changes its level within the test: each fails, and it takes 100 failures.
+    let check = "tcp:127.0.0.1:1 initial=passing failures=100";
     let service = format!("name=file,addr=:80,check={check}");
     let start = || Process::agent("a", &["--data-dir", dir.path().to_str().expect("text"), "--service", &service]);
     let (agent, http) = start();
     for (name, check) in
-        [("client", &*check), ("long-ttl", "ttl:1h initial=passing"), ("short-ttl", "ttl:1m initial=passing")]
+        [("client", check), ("long-ttl", "ttl:1h initial=passing"), ("short-ttl", "ttl:1m initial=passing")]
     {
         let spec = format!("name={name},addr=:80,id={name}");
         assert_eq!(output(&mut tidings_at(&http, &["register", &spec, "--check", check])).0, Some(0));

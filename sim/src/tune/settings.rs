@@ -18,7 +18,7 @@ const LENGTHS_TRIED: usize = 3;
 /// The length of a pause is rounded up to a multiple of this.
 const LENGTH_STEP_MS: u64 = 100;
 
-/// Each length is also tried with this margin. Where packets are lost, the wait for a member may begin before its pause.
+/// Each length is also tried with this margin. With packet loss, the wait for a member may begin before its pause.
 const MARGIN_MS: u64 = 1_000;
 
 /// One of the settings that `tune` changes.
@@ -135,7 +135,7 @@ impl PauseSettings {
     }
 
     /// The values in use, and then those that the pauses of `scenario` call for. A shorter `process_pause` finds no
-    /// silent host sooner, so it is not tried. Nor does its margin cost anything, so under packet loss it always has one.
+    /// silent host sooner, so it is not tried. Its margin costs nothing, so with packet loss it always has one.
     fn candidates(scenario: &Scenario) -> Vec<Self> {
         let in_use = Self::of(&scenario.tuning.tuning());
         let mut machine = lengths(scenario, PauseKind::Machine, "machine_pause", &[0, MARGIN_MS]);
