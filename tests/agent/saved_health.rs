@@ -2,12 +2,11 @@
 #![cfg(target_os = "linux")]
 
 use std::fs;
-use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
 use crate::support::blocking::eventually;
-use crate::support::process::{ANY_PORT, Process, output, tidings_at};
+use crate::support::process::{Process, output, tidings_at};
 use crate::support::request::request;
 use serde_json::{Value, json};
 use tidings::store::state_file::StateFile;

@@ -18,7 +18,10 @@ const PERIOD_TAKES: Duration = Duration::from_secs(15);
 /// A member with this many pauses in a period has measured their whole length, so they need not be simulated.
 const PAUSES_TO_LEARN: usize = 4;
 
-/// With this many for each member, all have that number.
+/// An idle member sleeps through most short pauses, so they must also add up to this time.
+const PAUSED_TO_LEARN: Duration = Duration::from_millis(1_600);
+
+/// More than this many for each member would change little.
 const PAUSES_PER_MEMBER_MAX: f64 = 20.0;
 
 /// The time that the members need for the reports about a pause, and for their end.
@@ -75,7 +78,7 @@ impl Runner<'_> {
         let world = &mut self.cluster.world;
         let (began, mut due) = (world.now(), BTreeMap::<(Time, HostIndex), Option<usize>>::new());
         for ((host, step), count) in pauses {
-            if count >= PAUSES_TO_LEARN {
+            if count >= PAUSES_TO_LEARN && steps[step].1 * count as u32 >= PAUSED_TO_LEARN {
                 world.assume_stall(host, steps[step].1);
                 continue;
             }
