@@ -17,6 +17,7 @@ class Step(NamedTuple):
 # Each worker begins with two neighbours of this list, so the two longest tests come early and apart.
 BEHAVIOUR = [
     Step("renewal", "certificates of a minute, and a new authority", 20),
+    Step("answers", "each HTTP API gives the recorded answers to a fixed script"),
     Step("joining", "joining works, or says why not"),
     Step("firewalls", "firewalls and forged packets", 12),
     Step("beside-agent", "members start in any order, and after a new interface"),
