@@ -183,8 +183,9 @@ impl LongRuns {
 fn rare_ejections_per_hour_above(scenario: &Scenario) -> f64 {
     let mut once = scenario.clone();
     once.lasts = Span::from_secs(15);
-    let mut steps = once.timeline.iter_mut().map(|step| step.get_mut());
-    let Some(step) = steps.find(|step| step.every.is_some_and(|every| every.0 > RARE_ABOVE)) else { return 0.0 };
+    let rare = once.timeline.iter_mut().find(|step| step.get_ref().every.is_some_and(|every| every.0 > RARE_ABOVE));
+    let Some(step) = rare else { return 0.0 };
+    let step = step.get_mut();
     let every = step.every.take().expect("it is repeated");
     step.at = Span::from_secs(5);
     let ejections = total(&runs(&once, RARE_PAUSE_RUNS), "ejections");

@@ -113,6 +113,7 @@ fn failing_share(scenario: &Scenario, seed: u64) -> Option<f64> {
 #[cfg(test)]
 mod tests {
     use rayon::prelude::*;
+    use tidings_core::detector::DetectorMechanism::{Helpers, MeasuredLoss, RefutationWait, Retries, SecondSuspicion};
 
     use super::*;
     use crate::statistics::count_above;
@@ -138,13 +139,13 @@ mod tests {
     #[test]
     #[ignore = "takes a minute; `.ci/full tune-holds` runs it"]
     fn no_limit_is_below_the_rate_of_a_weakened_detector() {
-        const RUNS: u64 = 10;
-        let weak = "probe_attempts = 1, indirect_probes = 1, process_pause = '0s'";
-        let weaker = "probe_attempts = 1, indirect_probes = 0, process_pause = '0s'";
-        let mut ejecting = 0;
+        const RUNS: u64 = 4;
+        let weakest = [MeasuredLoss, SecondSuspicion, RefutationWait, Helpers, Retries];
+        let (mut ejecting, mut too_low) = (0, 0);
         let cases = [3, 10].into_iter().flat_map(|nodes| ["1%", "3%", "10%", "20%"].map(|loss| (nodes, loss)));
-        for ((nodes, loss), tuning) in cases.flat_map(|case| [(case, weak), (case, weaker)]) {
-            let scenario = scenario(nodes, loss, tuning);
+        for ((nodes, loss), without) in cases.flat_map(|case| [3, 4, 5].map(|count| (case, &weakest[..count]))) {
+            let mut scenario = scenario(nodes, loss, "process_pause = '0s'");
+            without.iter().for_each(|mechanism| scenario.tuning.leave_out(*mechanism));
             let life = |seed| trial::life(&scenario, seed, scenario.lasts.0).expect("it runs");
             let lives: Vec<_> = (0..RUNS).into_par_iter().map(life).collect();
             let ejections: u64 = lives.iter().map(|life| life.ejections).sum();
@@ -155,10 +156,11 @@ mod tests {
                 run(&scenario, planned, 1).expect("it runs").ejections_below()
             };
             let lowest = (1..=LOSSES_MAX).into_par_iter().filter_map(limit).reduce(|| f64::INFINITY, f64::min);
-            println!("{nodes} members, {loss}, {tuning}: {ejections}, so over {at_least:.0}/month; limit {lowest:.3}");
-            assert!(at_least <= lowest);
+            println!("{nodes} members, {loss}, without {without:?}: over {at_least:.0}/month; limit {lowest:.3}");
+            too_low += usize::from(lowest < at_least);
             ejecting += usize::from(ejections > 0);
         }
+        assert_eq!(too_low, 0);
         assert!(ejecting >= 4, "the detector is too strong to show anything");
     }
 }

@@ -113,7 +113,7 @@ impl TuneAdvice {
                     let mean = written(figures.partition_mean_ms());
                     (value, format!("mean {mean}; {} partitions, {enough}", figures.partitions_ms.len()))
                 }
-                Wish::Traffic => match figures.packet_bytes_per_s.map(|bytes| written(bytes)) {
+                Wish::Traffic => match figures.packet_bytes_per_s.map(written) {
                     Some(_) if !figures.is_of_format_2 => {
                         let payload = written(figures.bytes_per_s);
                         (seen, format!("with IP and UDP headers and encryption; {payload} of it is payload"))
