@@ -6,8 +6,8 @@ use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use tidings::trust::keys::{ClusterKey, Keyring};
-use tidings::trust::seal::{Plaintext, Seal};
+use tidings::internal::{Keyring, Seal};
+use tidings::registry::{ClusterKey, Plaintext};
 use tidings_core::membership::{Generation, NodeId, Peer};
 use tidings_core::time::Time;
 use tidings_core::wire::{DATAGRAM_BYTES_MAX, DatagramKind, HEADER_BYTES, Header, cluster_tag};

@@ -10,7 +10,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use member::{CLUSTER, MemberProcess, now_ms};
-use tidings::identity::authority;
+use tidings::internal::authority;
 use tidings_benches::large_catalogue::Outcome;
 
 const MEMBERS: usize = 10;

@@ -7,7 +7,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, UNIX_EPOCH};
 
 use futures_util::future::join_all;
-use tidings::trust::keys::ClusterKey;
+use tidings::registry::ClusterKey;
 use tidings::{Instance, Registry};
 use tidings_benches::large_catalogue::{Outcome, heap_bytes, instance};
 use tokio::time::Instant;
@@ -83,7 +83,7 @@ pub(crate) async fn run(identity: &str, seeds: &[String]) -> Outcome<()> {
             ["joined_with"] => joined_with,
             ["instances"] => count_instances(&registry),
             ["heap"] => heap_bytes()? as f64,
-            ["datagrams"] => registry.stats().await?.node.datagrams_sent as f64,
+            ["datagrams"] => registry.seam().member_stats().await?.node.datagrams_sent as f64,
             ["lookup_ns"] => lookup_ns(&registry)?,
             ["register", first, end] => register(&registry, first.parse()?..end.parse()?).await?,
             _ => return Err(format!("unknown question {question:?}").into()),

@@ -4,8 +4,8 @@
 use std::hint::black_box;
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
-use tidings::trust::keys::{ClusterKey, Keyring};
-use tidings::trust::seal::{Plaintext, Seal};
+use tidings::internal::{Keyring, Seal};
+use tidings::registry::{ClusterKey, Plaintext};
 use tidings_core::membership::{Generation, NodeId, Peer};
 use tidings_core::time::Time;
 use tidings_core::wire::{DatagramKind, Header, cluster_tag};

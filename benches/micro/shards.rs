@@ -52,7 +52,7 @@ async fn measure(seed: u64) -> PartitionTimes {
 async fn print_stories(cluster: &TestCluster, workers: &[&str]) {
     let mut steps = Vec::new();
     for (teller, subject) in workers.iter().flat_map(|teller| workers.iter().map(move |subject| (teller, subject))) {
-        let told = cluster.member(teller).explain_locally(cluster.member(subject).id()).await.unwrap();
+        let told = cluster.member(teller).seam().explain_locally(cluster.member(subject).id()).await.unwrap();
         steps.extend(told.into_iter().flat_map(|told| told.story.steps).map(|step| (step, teller, subject)));
     }
     steps.sort_by_key(|(step, ..)| std::cmp::Reverse(step.ago_ms));

@@ -71,7 +71,7 @@ impl Setup {
         if self == Self::LongTimeout {
             tuning.detector.probe_timeout *= 4;
         }
-        let builder = Registry::builder(CLUSTER, name).join(seed).tuning(tuning);
+        let builder = Registry::builder(CLUSTER, name).join(seed).core_tuning(tuning);
         Ok(builder.neighbour_connections(self != Self::NoNeighbourConnections).start().await?)
     }
 }
@@ -383,14 +383,14 @@ async fn refusals(calls: u64) -> Result<()> {
     members[1].register(Instance::new(SERVICE, SocketAddr::from(([127, 0, 0, 1], 1)))?).await?.keep();
     healthy(&members[0], 1).await?;
     let service = members[0].service(SERVICE).with_failover(Failover::single_try())?;
-    let before = members[0].stats().await?.node;
+    let before = members[0].seam().member_stats().await?.node;
     let mut tick = interval(Duration::from_millis(1));
     for _ in 0..calls {
         tick.tick().await;
         let refused = service.call(Call::new(), |_| async { Err::<(), _>(Failure::Refused(String::new())) }).await;
         assert!(refused.is_err());
     }
-    let after = members[0].stats().await?.node;
+    let after = members[0].seam().member_stats().await?.node;
     println!(
         "{{\"experiment\":\"refusals\",\"doubts\":{},\"probes_sent\":{},\"members_unreachable\":{}}}",
         after.doubts - before.doubts,

@@ -4,5 +4,5 @@
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     tidings_core::wire::can_decode(bytes);
-    tidings::driver::operator::can_decode(bytes);
+    tidings::internal::operator::can_decode(bytes);
 });

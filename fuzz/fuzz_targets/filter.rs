@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use tidings::select::Filter;
-use tidings::select::filter::{FieldValue, Fields};
+use tidings::internal::{FieldValue, Fields};
 
 /// A document with a value for almost every field. The type of the value depends on the name of the field.
 struct Anything;

@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use tidings::trust::keys::{ClusterKey, Keyring};
-use tidings::trust::seal::{Plaintext, Seal};
+use tidings::registry::{ClusterKey, Plaintext};
+use tidings::internal::{Keyring, Seal};
 use tidings_core::membership::{Generation, NodeId, Peer};
 use tidings_core::time::Time;
 use tidings_core::wire::{DatagramKind, Header, cluster_tag};

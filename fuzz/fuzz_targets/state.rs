@@ -2,8 +2,8 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    tidings::store::data_dir::reads(bytes);
-    tidings::store::saved_keyring::reads(bytes);
-    tidings::store::saved_view::reads(bytes);
+    tidings::internal::data_dir::reads(bytes);
+    tidings::internal::data_dir::reads_keyring(bytes);
+    tidings::internal::data_dir::reads_view(bytes);
     tidings_agent::services::can_decode(bytes);
 });

@@ -1,7 +1,8 @@
 //! Tests the parsers of text that users write: the members to join, and the address to advertise.
 #![no_main]
 
-use tidings::registry::{Advertise, Target};
+use tidings::internal::Advertise;
+use tidings::registry::{Target};
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     if let Ok(target) = text.parse::<Target>() {

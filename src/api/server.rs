@@ -23,8 +23,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
 use crate::state::HttpState;
-use tidings::driver::operator::OperatorDesk;
-use tidings::host::socket_owner::names_owners;
+use tidings::internal::machine::names_owners;
+use tidings::internal::operator::OperatorDesk;
 pub use tidings_agent_base::connections::CONNECTIONS_MAX;
 use tidings_agent_base::connections::ClientOrigin;
 use tidings_agent_base::http::auth::Tokens;

@@ -9,9 +9,9 @@ use axum::http::StatusCode;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
-use tidings::driver::operator::TokenRule;
+use tidings::internal::CertificateEnd;
+use tidings::internal::operator::TokenRule;
 use tidings::registry::Registry;
-use tidings::trust::expiry::CertificateEnd;
 use tidings_agent_base::catalog::caller::{CallerMachine, caller};
 use tidings_agent_base::catalog::changes::{ChangedServices, Changes};
 use tidings_agent_base::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
@@ -215,7 +215,7 @@ impl HttpState {
     pub(crate) fn first_index(&self) -> u64 {
         let members = self.registry.members();
         let me = members.iter().find(|member| member.peer.id == self.registry.id());
-        tidings::driver::unix_ms() + me.map_or(0, |me| xxhash_rust::xxh3::xxh3_64(me.name.as_bytes()) >> 24)
+        tidings::internal::unix_ms() + me.map_or(0, |me| xxhash_rust::xxh3::xxh3_64(me.name.as_bytes()) >> 24)
     }
 
     /// Starts a task that keeps these indexes current. `local` tells of changes of data that only this agent has.

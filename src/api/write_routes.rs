@@ -6,7 +6,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 
 use tidings::Registry;
-use tidings::driver::operator::NotedChange;
+use tidings::internal::operator::NotedChange;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::local_user::LocalUser;
 use tidings_agent_base::services::requester::Requester;

@@ -10,7 +10,8 @@ use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidings::registry::{EventStream, Registry, SavedView, WeakRegistry};
+use tidings::internal::WeakRegistry;
+use tidings::registry::{EventStream, Registry, SavedView};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::Event;
 use tidings_core::membership::{Generation, Member, MemberState, NodeId, Peer};
@@ -56,7 +57,7 @@ impl Fallback {
         let names =
             services.map(|service| (service.name().to_ascii_lowercase(), Arc::clone(service.name()))).collect_tree();
         let (active, is_active) = watch::channel(true);
-        let known = until_known(registry.downgrade(), events);
+        let known = until_known(registry.seam().downgrade(), events);
         tokio::spawn(registry.seam().panics().clone().fatal("waits for other members", async move {
             tokio::select! {
                 () = known => {}

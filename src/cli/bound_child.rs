@@ -16,7 +16,7 @@ use std::process::{Command, ExitCode};
 use nix::sys::socket::{MsgFlags, recv};
 use rustix::process::{Signal, set_parent_process_death_signal};
 use socket2::SockRef;
-use tidings::registry::ParentMember;
+use tidings::internal::ParentMember;
 
 const OWN_PROGRAM: &str = "/proc/self/exe";
 /// The name of the child until it becomes the program. Its arguments are the parent's id, the descriptor at which it

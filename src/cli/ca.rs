@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tidings::identity::IdentityFiles;
-use tidings::identity::authority::{self, AuthorityError};
+use tidings::internal::IdentityFiles;
+use tidings::internal::authority::{self, AuthorityError};
 use tidings_core::identity::IdentityName;
 
 use super::parse_span;

@@ -5,8 +5,8 @@ use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use tidings::internal::key_file::{self, KeyFileError};
 use tidings::registry::{Builder, ClusterKey, KeyId, KeyInfo, KeysStatus, PemFiles, Plaintext, Registry};
-use tidings::trust::key_file::{self, KeyFileError};
 
 use super::settings::spelling::variable;
 use tidings_client::KEY_VARIABLE;

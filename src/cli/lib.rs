@@ -251,7 +251,7 @@ fn set_log_level(level: Option<&LogLevel>) {
 ///   counter `dns_answers_formerr` counts malformed queries.
 /// - The library logs a member's start, its drain and changes of services. The commands have their own output for that.
 fn without_noise(targets: Targets) -> Targets {
-    ["hickory_proto", tidings::LIFECYCLE_LOG].into_iter().fold(targets, off_unless_named)
+    ["hickory_proto", tidings::internal::LIFECYCLE_LOG].into_iter().fold(targets, off_unless_named)
 }
 
 fn off_unless_named(targets: Targets, noisy: &str) -> Targets {
@@ -379,7 +379,8 @@ mod tests {
     #[test]
     fn the_lifecycle_of_the_member_is_logged_only_if_the_filter_names_it() {
         let logs = |filter: &str| {
-            without_noise(filter.parse().expect("a filter")).would_enable(tidings::LIFECYCLE_LOG, &tracing::Level::INFO)
+            without_noise(filter.parse().expect("a filter"))
+                .would_enable(tidings::internal::LIFECYCLE_LOG, &tracing::Level::INFO)
         };
         assert!(!logs("info") && !logs("tidings=debug"));
         assert!(logs("tidings::lifecycle=info"));

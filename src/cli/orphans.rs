@@ -6,7 +6,7 @@ use std::time::Duration;
 use nix::errno::Errno;
 use nix::sys::wait::{Id, WaitPidFlag, waitid, waitpid};
 use nix::unistd::Pid;
-use tidings::host::command::awaited_children;
+use tidings::internal::command::awaited_children;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::support::members::{builder, member, soon};
 use crate::support::polling::eventually;
 use crate::support::process::{node, output};
-use tidings::net::socket::QUIC_FIRST_BYTE;
+use tidings::internal::QUIC_FIRST_BYTE;
 use tidings::registry::{Builder, ClusterKey, JoinPolicy, StartError};
 
 /// Long enough for the member to examine its seeds, also on a busy machine.

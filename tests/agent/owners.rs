@@ -11,7 +11,7 @@ use crate::support::polling::{eventually, poll};
 use crate::support::process::{ANY_PORT, Process, node, output, tidings, tidings_at};
 use crate::support::request::request;
 use serde_json::{Value, json};
-use tidings::driver::operator::{OperatorChange, OwnerError};
+use tidings::internal::operator::{OperatorChange, OwnerError};
 use tidings::test_cluster::TestCluster;
 use tidings::{Builder, Registry};
 

@@ -10,7 +10,7 @@ use crate::support::PATIENCE;
 use crate::support::members::{builder, member, soon, until};
 use crate::support::polling::eventually;
 use tidings::Instance;
-use tidings::driver::operator::OperatorChange;
+use tidings::internal::operator::OperatorChange;
 use tidings::select::{Call, Outcome, Picker};
 use tidings_agent::checks::{Check, CheckOutcome, HoldDown};
 use tidings_agent::services::{ExistingInstance, LocalServices, Origin, ServiceDefinition};

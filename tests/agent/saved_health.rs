@@ -9,7 +9,7 @@ use crate::support::blocking::eventually;
 use crate::support::process::{Process, output, tidings_at};
 use crate::support::request::request;
 use serde_json::{Value, json};
-use tidings::store::state_file::StateFile;
+use tidings::internal::StateFile;
 
 const ALL: [&str; 4] = ["client", "file", "long-ttl", "short-ttl"];
 

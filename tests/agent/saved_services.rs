@@ -10,9 +10,8 @@ use crate::support::request::request;
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tidings::store::data_dir::DataDirError;
-use tidings::store::journal::{Journal, JournalEntry};
-use tidings::store::state_file::StateFile;
+use tidings::internal::data_dir::DataDirError;
+use tidings::internal::{Journal, JournalEntry, StateFile};
 
 const FILE: StateFile = StateFile { name: "notes.jsonl", bytes_max: 1 << 20 };
 

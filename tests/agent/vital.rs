@@ -147,7 +147,7 @@ impl TestAuthority {
 }
 
 fn unix_seconds() -> u64 {
-    tidings::driver::unix_ms() / 1_000
+    tidings::internal::unix_ms() / 1_000
 }
 
 fn write_pem(path: &Path, label: &str, der: &[u8]) {

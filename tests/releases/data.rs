@@ -7,8 +7,8 @@ use std::path::Path;
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use tidings::NodeId;
+use tidings::internal::data_dir::DataDir;
 use tidings::registry::SavedView;
-use tidings::store::data_dir::DataDir;
 use tidings_agent_api::etcd::messages::{RangeRequest, RangeResponse};
 use tonic::transport::Channel;
 

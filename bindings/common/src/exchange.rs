@@ -12,8 +12,8 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, Once, OnceLock, Weak};
 use std::task::{Context, Poll, Waker};
 
+use tidings::internal::http_rules::{REPEATED_BODY_MAX, is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use tidings::select::Candidate;
-use tidings::select::http_rules::{REPEATED_BODY_MAX, is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use tidings::{CallError, Failure, Outcome, ServiceClient};
 
 use crate::arguments::{Arguments, FromValue as _};

@@ -4,7 +4,8 @@ use std::future::Future;
 use std::sync::{Arc, Mutex};
 
 use tidings::blocking::AsyncSource;
-use tidings::registry::{EventStream, LoopProbe, Status};
+use tidings::internal::LoopProbe;
+use tidings::registry::{EventStream, Status};
 use tidings::{Builder, Member, Registry};
 use tokio::sync::{mpsc, watch};
 

@@ -1,6 +1,6 @@
 //! The switch for tests that mock HTTP: calls by name pass through unchanged, and a member needs no cluster.
 
-use tidings::host::machine::parse_bool;
+use tidings::internal::machine::parse_bool;
 
 use crate::settings::Variables;
 use crate::{Error, ErrorKind};

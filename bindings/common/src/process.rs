@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwapOption;
-use tidings::blocking::Timers;
+use tidings::internal::Timers;
+use tidings::internal::http_rules::{CONNECT_WITHIN, REPEATED_BODY_MAX, is_service_name};
 use tidings::registry::ClusterKey;
-use tidings::select::http_rules::{CONNECT_WITHIN, REPEATED_BODY_MAX, is_service_name};
 
 use crate::arguments::Arguments;
 use crate::log::Log;
@@ -52,7 +52,7 @@ pub fn root_without_forks() -> Object {
 /// also its [`root`], give errors there.
 pub fn after_fork() -> Vec<RawFd> {
     std::mem::forget(PROCESS.swap(None));
-    tidings::registry::take_inherited_descriptors()
+    tidings::internal::take_inherited_descriptors()
 }
 
 /// No panic leaves the values of this crate half changed, so a poisoned lock can be used.

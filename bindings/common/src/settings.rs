@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tidings::Registry;
-use tidings::registry::worker_variables;
+use tidings::internal::worker_variables;
 
 use crate::arguments::{Entries, wrong_type};
 use crate::{Error, Value};

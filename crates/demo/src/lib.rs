@@ -181,7 +181,7 @@ async fn register_instance(name: &str, registry: &Registry) -> Result<Registrati
 
 /// A member connects to its neighbours a second or two after its start. They notice at once when it ends.
 async fn until_connected_to_a_neighbour(registry: &Registry) {
-    while registry.stats().await.is_ok_and(|stats| stats.driver.neighbours_connected == 0) {
+    while registry.seam().member_stats().await.is_ok_and(|stats| stats.driver.neighbours_connected == 0) {
         tokio::time::sleep(LOOK_EVERY).await;
     }
 }

@@ -157,49 +157,49 @@
 
 pub mod blocking;
 mod counter;
-#[doc(hidden)]
-pub mod driver;
+mod driver;
 // The guide uses every feature.
 #[cfg(all(any(doc, doctest), feature = "reqwest", feature = "tonic", feature = "test-cluster"))]
 pub mod guide;
-#[doc(hidden)]
-pub mod host;
+mod host;
 pub mod identity;
+#[doc(hidden)]
+pub mod internal;
 pub mod messaging;
-#[doc(hidden)]
-pub mod metrics;
-#[doc(hidden)]
-pub mod net;
+mod metrics;
+mod net;
 pub mod registry;
 pub mod select;
-#[doc(hidden)]
-pub mod store;
+mod store;
 #[cfg(feature = "test-cluster")]
 pub mod test_cluster;
-#[doc(hidden)]
-pub mod trust;
+mod trust;
 
 pub use tidings_core::effect::{Event, GoneReason};
 pub use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 pub use tidings_core::records::{Endpoint, Host, Instance, InstanceError, InstanceStatus, Key, MemberTags, TagError};
+pub use tidings_core::settings::profile::Profile;
+pub use tidings_core::view::{LookupError, Service, ServiceInstance};
 
-#[doc(inline)]
-pub use self::registry::{
-    Builder, HealthCheck, JoinPolicy, LookupError, Profile, Registration, Registry, Service, ServiceInstance,
-    ServiceWatch,
-};
+pub use self::registry::builder::{Builder, JoinPolicy};
+pub use self::registry::handle::Registry;
+pub use self::registry::health::HealthCheck;
+pub use self::registry::registration::Registration;
+pub use self::registry::watch::ServiceWatch;
+pub use self::select::call::Call;
 #[cfg(feature = "http")]
-#[doc(inline)]
+#[doc(no_inline)]
 pub use self::select::http::HttpClient;
-#[doc(inline)]
-pub use self::select::{Call, CallError, Failure, Outcome, Selector, ServiceClient, shard::KeyWatch};
+pub use self::select::outcome::Outcome;
+pub use self::select::run::{CallError, Failure, ServiceClient};
+pub use self::select::selector::Selector;
+#[doc(no_inline)]
+pub use self::select::shard::KeyWatch;
+
+use self::internal::LIFECYCLE_LOG;
 
 /// The `tracing` target of a member's lines, except those of [`LIFECYCLE_LOG`].
 pub(crate) const NODE_LOG: &str = "tidings";
-
-/// The `tracing` target of a member's start, join and drain, and of the loss and return of services.
-#[doc(hidden)]
-pub const LIFECYCLE_LOG: &str = "tidings::lifecycle";
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../tests/releases/documented/programs.md")]

@@ -338,10 +338,11 @@ mod tests {
         let mut cluster = TestCluster::start_with(["a", "b"], keyed).await.unwrap();
         let (a, b) = (cluster.member("a").clone(), cluster.member("b").clone());
         let connected = async || {
-            a.stats().await.unwrap().driver.neighbours_connected + b.stats().await.unwrap().driver.neighbours_connected
+            a.seam().member_stats().await.unwrap().driver.neighbours_connected
+                + b.seam().member_stats().await.unwrap().driver.neighbours_connected
         };
         let sent = async || {
-            let socket = a.stats().await.unwrap().socket;
+            let socket = a.seam().member_stats().await.unwrap().socket;
             (socket.gossip_sent.datagrams, socket.quic_sent.datagrams)
         };
         eventually("they are connected", async || connected().await > 0).await;

@@ -137,7 +137,7 @@ pub(super) async fn host(query: ConsulQuery) -> Response {
         "CPU": null,
         "Host": { "os": std::env::consts::OS },
         "Disk": null,
-        "CollectionTime": tidings::driver::unix_ms().saturating_mul(1_000_000),
+        "CollectionTime": tidings::internal::unix_ms().saturating_mul(1_000_000),
         "Errors": null,
     }))
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde_json::Value;
 
+use tidings::internal::{FieldKind, FieldValue, Fields, Schema};
 use tidings::select::Filter;
-use tidings::select::filter::{FieldKind, FieldValue, Fields, Schema};
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::query::QueryString;
 

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 
 use super::messages::EtcdMember;
 use crate::state::HttpState;
-use tidings::driver::operator::{MemberSettings, ShownSetting, TokenRule};
+use tidings::internal::operator::{MemberSettings, ShownSetting, TokenRule};
 use tidings_agent_base::connections::ClientOrigin;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::identity::IdentityRight;

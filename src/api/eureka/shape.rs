@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::EurekaResponse;
 use super::registration::EurekaDetails;
 use crate::state::HttpState;
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings_agent_base::catalog::metadata::client_meta;
 use tidings_agent_base::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings_core::ledger::metadata::zone_of_instance;
@@ -68,7 +68,7 @@ pub(super) fn instances<'a>(
     let now = unix_ms();
     let info = |offered: &'a ServiceInstance| {
         // `age` is the time since the member was last heard from. It counts as 0 for this agent's own member.
-        let age = http.registry.age(&offered.member.last_heard).map_or(0, |age| age.as_millis() as u64);
+        let age = http.registry.seam().age(&offered.member.last_heard).map_or(0, |age| age.as_millis() as u64);
         let is_own = offered.member.peer.id == http.registry.id();
         EurekaInstance::of(offered, now.saturating_sub(if is_own { 0 } else { age }))
     };

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::registration::{EurekaDetails, EurekaStatus, local_id, parse_registration};
 use super::{EurekaApi, EurekaPath};
 use crate::state::HttpState;
-use tidings::driver::operator::InstanceEdit;
+use tidings::internal::operator::InstanceEdit;
 use tidings_agent_base::catalog::listing::has_lost_its_lease;
 use tidings_agent_base::catalog::metadata::set_metadata;
 use tidings_agent_base::http::error_response::ErrorResponse;

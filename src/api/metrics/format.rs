@@ -1,6 +1,6 @@
 //! Chooses the format of `/metrics` for a client.
 
-use tidings::metrics::MetricsFormat;
+use tidings::internal::metrics::MetricsFormat;
 use tidings_agent_base::http::content_negotiation;
 
 /// The format for a client with this `Accept` header: OpenMetrics if the client wants it at least as much as text.

@@ -17,12 +17,11 @@ use axum::routing::get;
 
 use super::operations;
 use super::state::HttpState;
-use tidings::driver::unix_ms;
-use tidings::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
-use tidings::registry::Stats;
+use tidings::internal::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
+use tidings::internal::{MemberStats, unix_ms};
 use tidings_agent_base::http::error_response::{ErrorResponse, with_type};
 
-pub use tidings::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};
+pub use tidings::internal::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};
 
 pub(super) fn router() -> Router<Arc<HttpState>> {
     Router::new().route("/metrics", get(metrics))
@@ -37,7 +36,7 @@ pub(super) async fn page(http: &HttpState, headers: &HeaderMap) -> Result<Respon
     // Several `Accept` headers count as one list.
     let accepted: Vec<_> = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok()).collect();
     let format = format::accepted(Some(&accepted.join(",")));
-    let stats = http.registry.stats().await?;
+    let stats = http.registry.seam().member_stats().await?;
     let mut page = MetricsPage::new(format);
     whole(&mut page, http, &stats);
     let mut response = with_type(StatusCode::OK, format.content_type(), page.finish());
@@ -68,7 +67,7 @@ const CHECKS: MetricFamily = MetricFamily::new(
     "Results of this agent's health checks, by service; checks of the member itself have none.",
 );
 
-fn whole(page: &mut MetricsPage, http: &HttpState, stats: &Stats) {
+fn whole(page: &mut MetricsPage, http: &HttpState, stats: &MemberStats) {
     let figures = operations::metrics_with(http, stats);
     let tallies = http.registry.seam().service_counters();
     let (results, results_left_out) = http.services.results();

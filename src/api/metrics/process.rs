@@ -1,6 +1,6 @@
 //! Metrics of this process from the operating system, named as in all of Prometheus's client libraries. Linux only.
 
-use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
+use tidings::internal::metrics::{MetricFamily, MetricKind, MetricsPage};
 
 pub(super) const FAMILIES: [MetricFamily; 4] = [
     MetricFamily {

@@ -1,10 +1,9 @@
 //! The metrics of sources: their state as this agent sees it, and the work of its own imports and exports.
 
 use crate::state::HttpState;
-use tidings::driver::unix_ms;
-use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
-use tidings::registry::SourceStatus;
-use tidings_core::sources::ImporterCounts;
+use tidings::internal::metrics::{MetricFamily, MetricKind, MetricsPage};
+use tidings::internal::unix_ms;
+use tidings_core::sources::{ImporterCounts, SourceStatus};
 
 /// A family with one series for each `T`, and how its value is read.
 type FamilyOf<T> = (MetricFamily, fn(&T) -> f64);

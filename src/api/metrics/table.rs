@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
+use tidings::internal::metrics::{MetricFamily, MetricKind, MetricsPage};
 use tidings_agent_base::counters::{DeclaredCounter, ShownAs};
 use tidings_agent_base::dns::DnsStats;
 use tidings_agent_base::http::counters::HttpStats;
@@ -69,8 +69,8 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use tidings::metrics::{DisplayedCounters, LIMITS_HIT, MEMBER_COUNTERS};
-    use tidings::registry::Stats;
+    use tidings::internal::MemberStats;
+    use tidings::internal::metrics::{DisplayedCounters, LIMITS_HIT, MEMBER_COUNTERS};
 
     fn of_member() -> impl Iterator<Item = &'static DisplayedCounters> {
         MEMBER_COUNTERS.iter().chain([&LIMITS_HIT])
@@ -79,7 +79,7 @@ mod tests {
     #[test]
     fn every_figure_is_shown_once_and_nothing_else_is() {
         let of_agent = || declared().map(|counter| counter.name);
-        let all: BTreeSet<_> = Stats::default().each().map(|(name, _)| name).chain(of_agent()).collect();
+        let all: BTreeSet<_> = MemberStats::default().each().map(|(name, _)| name).chain(of_agent()).collect();
         let shown: Vec<_> = of_member().flat_map(DisplayedCounters::counter_names).chain(of_agent()).collect();
         let once: BTreeSet<_> = shown.iter().copied().collect();
         assert_eq!(once.len(), shown.len(), "a figure is shown twice");

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::NacosApi;
 use super::instance::{DEFAULT_CLUSTER, DISABLED, NacosDetails, NacosInstance, whole_weight};
 use super::name::NacosName;
-use tidings::driver::operator::InstanceEdit;
+use tidings::internal::operator::InstanceEdit;
 use tidings_agent_base::catalog::listing::{ListedInstance, listed};
 use tidings_agent_base::catalog::metadata::{NACOS_WEIGHT, WEIGHT, operator_weight};
 use tidings_agent_base::checks::{Check, Level};

@@ -10,19 +10,20 @@ use std::time::Duration;
 use axum::http::StatusCode;
 
 use super::state::HttpState;
-use tidings::registry::{Drained, Stats};
+use tidings::internal::MemberStats;
+use tidings::registry::Drained;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, NodeId};
 
 /// Every metric by name: of the member, the registered services, the HTTP server and DNS.
 pub(crate) async fn metrics(http: &HttpState) -> Result<BTreeMap<&'static str, u64>, ErrorResponse> {
-    let stats = http.registry.stats().await?;
+    let stats = http.registry.seam().member_stats().await?;
     Ok(metrics_with(http, &stats))
 }
 
 /// Every metric by name, for a caller that has already read `stats`, the metrics of the member.
-pub(crate) fn metrics_with(http: &HttpState, stats: &Stats) -> BTreeMap<&'static str, u64> {
+pub(crate) fn metrics_with(http: &HttpState, stats: &MemberStats) -> BTreeMap<&'static str, u64> {
     let mut figures: BTreeMap<_, _> =
         stats.each().chain(http.services.stats().each()).chain(http.stats().each()).collect_tree();
     figures.extend(http.dns.iter().flat_map(|dns| dns.read().each()));

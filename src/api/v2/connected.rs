@@ -61,7 +61,7 @@ impl RegistrationStream {
     fn new(http: Arc<HttpState>) -> Self {
         static OPENED: AtomicU64 = AtomicU64::new(0);
         let number = OPENED.fetch_add(1, Ordering::Relaxed);
-        let check_id = format!("{}{}-{number}", Check::CONNECTION_PREFIX, tidings::driver::unix_ms());
+        let check_id = format!("{}{}-{number}", Check::CONNECTION_PREFIX, tidings::internal::unix_ms());
         let mut reports = tokio::time::interval(REPORT_EVERY);
         reports.set_missed_tick_behavior(MissedTickBehavior::Delay);
         Self { http, check_id, reports, first_event: None, has_ended: false }

@@ -154,7 +154,7 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         }
         Event::MassDropOver { service } => of_service("mass_drop_over", service),
         Event::Drained { .. } => named("drained"),
-        Event::Warning(warning) => with_reason("warning", tidings::driver::warning_text(warning, None)),
+        Event::Warning(warning) => with_reason("warning", tidings::internal::warning_text(warning, None)),
         Event::Fatal(fatal) => with_reason("fatal", fatal.to_string()),
     }
 }

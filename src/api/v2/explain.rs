@@ -8,7 +8,7 @@ use axum::response::Response;
 use super::json::{instance_json, member_with_troubles, ok};
 use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, MemberJson, millis};
 use crate::state::HttpState;
-use tidings::registry::Explanation;
+use tidings::internal::Explanation;
 use tidings_agent_base::catalog::caller::all_for_caller;
 use tidings_agent_base::catalog::listing::{listed, services_with};
 use tidings_agent_base::http::error_response::ErrorResponse;
@@ -61,7 +61,7 @@ pub(super) async fn instance(
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("{} has no instance {id:?}", member.name)))?;
     let Explanation { reason, mut story, mut told_by, mut missing, .. } = explain(&http, &member).await?;
     if reason.is_none() {
-        let checks = http.registry.failed_checks(&found).await?;
+        let checks = http.registry.seam().failed_checks(&found).await?;
         (told_by, missing) = (member.name.to_string(), checks.as_ref().err().cloned());
         story = checks.unwrap_or_default();
     }
@@ -111,6 +111,6 @@ pub(super) fn why_not_serving(instance: &Instance) -> Option<String> {
 }
 
 async fn explain(http: &HttpState, member: &Member) -> Result<Explanation, ErrorResponse> {
-    let explanation = http.registry.explain(member.peer.id).await?;
+    let explanation = http.registry.seam().explain(member.peer.id).await?;
     explanation.ok_or_else(|| ErrorResponse::not_found(format!("no member {:?} is known", member.name)))
 }

@@ -12,8 +12,8 @@ use super::json::ok;
 use super::past_events::{KeptEvent, PastEventWriter};
 use super::types::HistoryJson;
 use crate::state::HttpState;
-use tidings::driver::operator::NotedChange;
-use tidings::driver::unix_ms;
+use tidings::internal::operator::NotedChange;
+use tidings::internal::unix_ms;
 use tidings::registry::{EventStream, Registry};
 use tidings_agent_base::catalog::outages::ServiceOutages;
 use tidings_agent_base::catalog::pace::Pace;
@@ -119,7 +119,7 @@ impl KeptEvents {
 async fn why_unreachable(registry: &Registry, report: &Report) -> Option<String> {
     match report {
         Report::Event(Event::MemberChanged(member)) if member.state == MemberState::Unreachable => {
-            registry.explain_locally(member.peer.id).await.ok()??.reason
+            registry.seam().explain_locally(member.peer.id).await.ok()??.reason
         }
         _ => None,
     }

@@ -11,8 +11,7 @@ use super::types::{IdentityJson, MemberCertificateJson, RulesSpreadJson, SignedR
 use super::write::{done, read};
 use crate::state::HttpState;
 use tidings::MemberState;
-use tidings::driver::unix_ms;
-use tidings::identity::ApplyRulesError;
+use tidings::internal::{ApplyRulesError, unix_ms};
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::request_json::RequestJson;
 use tidings_core::identity::{Certified, RulesError, SignedRules};

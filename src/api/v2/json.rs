@@ -12,7 +12,7 @@ use super::types::{
     RegistrationJson, SplitNamesJson, SplitZonesJson, millis,
 };
 use crate::state::HttpState;
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings_agent_base::catalog::listing::ListedInstance;
 use tidings_agent_base::catalog::metadata::public_record;
 use tidings_agent_base::http::error_response::versioned;
@@ -33,7 +33,7 @@ pub(crate) fn ok(body: &impl Serialize) -> Response {
 
 /// The time in milliseconds since a member was last heard from; `None` for this agent's own member.
 pub(super) fn evidence_ms(http: &HttpState, member: &Member) -> Option<u64> {
-    if member.peer.id == http.registry.id() { None } else { http.registry.age(&member.last_heard).map(millis) }
+    if member.peer.id == http.registry.id() { None } else { http.registry.seam().age(&member.last_heard).map(millis) }
 }
 
 pub(super) fn member_json(http: &HttpState, member: &Member) -> MemberJson {
@@ -65,7 +65,7 @@ pub(super) fn member_json(http: &HttpState, member: &Member) -> MemberJson {
 /// The figure is no part of the view, so events and fingerprints do not have it.
 pub(super) fn member_with_stall_figure(http: &HttpState, member: &Member) -> MemberJson {
     MemberJson {
-        stall_figure_ms: http.registry.stall_figure(member.peer.id).map(millis),
+        stall_figure_ms: http.registry.seam().stall_figure(member.peer.id).map(millis),
         ..member_with_troubles(http, member)
     }
 }

@@ -19,7 +19,7 @@ use super::types::{
     ProbedMemberJson, StallClassJson, StallsJson, WorkloadJson, millis,
 };
 use crate::state::HttpState;
-use tidings::driver::StallSummary;
+use tidings::internal::StallSummary;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::request_json::RequestJson;
 use tidings_core::collect::CollectTree as _;

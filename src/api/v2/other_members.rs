@@ -11,7 +11,7 @@ use super::json::{ok, record};
 use super::types::ChangedInstanceJson;
 use crate::operations::{member, metrics};
 use crate::state::HttpState;
-use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
+use tidings::internal::operator::{ChangedInstance, MemberSettings, TokenRule};
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::local_user::LocalUser;
 use tidings_agent_base::http::query::QueryString;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::explain::why_not_serving;
 use super::types::PastEvent;
-use tidings::registry::DRAIN_TIMED_OUT_TAG;
+use tidings::internal::DRAIN_TIMED_OUT_TAG;
 use tidings_agent_base::catalog::outages::{ScopedServiceName, ServiceOutages, is_draining};
 use tidings_agent_base::services::{NOT_DRAINED_TAG, PROGRAM_ENDED_TAG, PROGRAM_KILLED_TAG};
 use tidings_core::effect::{Event, GoneReason, Report};
@@ -400,7 +400,7 @@ fn of_network(event: &Event) -> Option<KeptEvent> {
         Event::PartitionOver => KeptEvent::new("partition_over", "the suspected partition is over"),
         Event::CutOff(true) => KeptEvent::new("isolated", "no other member answers this agent"),
         Event::CutOff(false) => KeptEvent::new("rejoined", "other members answer this agent again"),
-        Event::Warning(warning) => KeptEvent::new("member_warning", tidings::driver::warning_text(warning, None)),
+        Event::Warning(warning) => KeptEvent::new("member_warning", tidings::internal::warning_text(warning, None)),
         _ => return None,
     })
 }

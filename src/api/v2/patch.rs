@@ -12,7 +12,7 @@ use super::other_members::change_instance;
 use super::types::{OneRegistrationJson, RegistrationPatchJson};
 use super::write::{check_range, read};
 use crate::state::HttpState;
-use tidings::driver::operator::InstanceEdit;
+use tidings::internal::operator::InstanceEdit;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::query::QueryString;
 use tidings_agent_base::http::request_json::RequestJson;

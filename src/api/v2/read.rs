@@ -127,7 +127,7 @@ pub(super) async fn member(
 pub(super) async fn rtt(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
     let members = http.reader.members();
     let own = http.registry.id();
-    let rtts = http.registry.rtts().await?;
+    let rtts = http.registry.seam().rtts().await?;
     let mut all = Vec::new();
     for member in members.iter().filter(|member| member.peer.id != own) {
         let rtt = rtts.get(&member.peer.id);

@@ -8,8 +8,8 @@ use axum::response::Response;
 use super::json::ok;
 use super::types::{ExportJson, ImporterJson, SourceJson, SourcesJson};
 use crate::state::HttpState;
-use tidings::driver::unix_ms;
-use tidings::registry::{ImporterStatus, SourceStatus};
+use tidings::internal::unix_ms;
+use tidings_core::sources::{ImporterStatus, SourceStatus};
 
 pub(super) async fn sources(State(http): State<Arc<HttpState>>) -> Response {
     let stated = http.reader.stated_datacenters();

@@ -20,8 +20,7 @@ use super::types::{
 };
 use super::{JOIN_WAIT, addresses, drain_all, join_addresses};
 use crate::state::HttpState;
-use tidings::registry::{ClusterKey, Drained, KeyId, KeyInfo, KeysStatus};
-use tidings::trust::rotate::KeysError;
+use tidings::registry::{ClusterKey, Drained, KeyId, KeyInfo, KeysError, KeysStatus};
 use tidings_agent_base::checks::{
     AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, TlsVerification, UdpCheck,
 };
@@ -433,7 +432,7 @@ pub(super) async fn add_key(
 async fn key_id(http: &HttpState, asked: &str) -> Result<KeyId, ErrorResponse> {
     let id: KeyId =
         asked.parse().map_err(|_| ErrorResponse::bad_request(format!("a key id must be 0 to 255, not {asked:?}")))?;
-    let ring = http.registry.keyring().borrow().clone();
+    let ring = http.registry.seam().keyring().borrow().clone();
     let ring = ring.ok_or(KeysError::NoKey)?;
     match ring.find(id) {
         Some(_) => Ok(id),

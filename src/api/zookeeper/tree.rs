@@ -13,7 +13,7 @@ use super::watches::WatchTable;
 use super::weighted::{shows_weight, weighted_path};
 use crate::lazy_store::{DerivedEntry, EntryStore, LazyStore};
 use crate::state::HttpState;
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings_agent_base::catalog::caller::CallerMachine;
 use tidings_agent_base::catalog::changes::{Changes, Topic};
 use tidings_agent_base::catalog::listing::{ListedInstance, has_lost_its_lease};

@@ -15,7 +15,7 @@ use super::tree::SharedTree;
 use super::tree_node::{TreeNode, stat_of};
 use super::weighted::shown_version;
 use super::wire::{CreateMode, CreateRequest, WriteRequest};
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings_agent_base::catalog::metadata::id_for;
 use tidings_agent_base::formats::dubbo::{NO_REMOTE_METADATA, is_definition_key};
 use tidings_agent_base::http::error_response::ErrorResponse;

@@ -17,8 +17,8 @@ use super::counters::{DnsCountersHandle, DnsStats};
 use super::seen_names::NewNames;
 use super::zone::DnsZone;
 use super::{DNS_LOG, tcp, udp};
-use tidings::host::panics::Panics;
-use tidings::registry::{EventStream, Registry, WeakRegistry};
+use tidings::internal::{Panics, WeakRegistry};
+use tidings::registry::{EventStream, Registry};
 use tidings_core::collect::CollectTree as _;
 
 /// The longest time that [`DnsServer::close`] waits for the server's threads to end.
@@ -98,9 +98,9 @@ impl DnsServer {
         let mut zone =
             DnsZone::new(config, registry.reader(), registry.seam().id_reader(), unix_seconds(), counts.clone());
         zone.pulse = Some(registry.seam().pulse().clone());
-        zone.rights = registry.seam().identity_state().map(|_| registry.downgrade());
+        zone.rights = registry.seam().identity_state().map(|_| registry.seam().downgrade());
         let zone = Arc::new(zone);
-        let measured = zone.config.orders_by_distance.then(|| registry.downgrade());
+        let measured = zone.config.orders_by_distance.then(|| registry.seam().downgrade());
         let panics = registry.seam().panics();
         let mut extra = Some((tcp, events, measured));
         for socket in udp {
@@ -289,7 +289,7 @@ async fn rank_zones(zone: Arc<DnsZone>, registry: WeakRegistry, mut closing: wat
             () = sleep(every) => {}
         }
         let Some(registry) = registry.upgrade() else { return };
-        let Ok(rtts) = registry.rtts().await else { return };
+        let Ok(rtts) = registry.seam().rtts().await else { return };
         let measured: BTreeMap<_, _> = rtts.into_iter().map(|(id, rtt)| (id, rtt.smoothed)).collect_tree();
         if !measured.is_empty() {
             every = RANK_ZONES_EVERY;

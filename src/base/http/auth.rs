@@ -12,8 +12,8 @@ use ring::rand::SystemRandom;
 use super::config::HTTP_LOG;
 use super::token_line::TokenLine;
 use crate::services::requester::Requester;
-use tidings::driver::operator::TokenRule;
-pub use tidings::trust::key_file::mode_if_exposed;
+pub use tidings::internal::key_file::mode_if_exposed;
+use tidings::internal::operator::TokenRule;
 use tidings_core::text_file::{TextFileError, read_text, read_text_lossy};
 
 /// Maximum size of a token file, in bytes.

@@ -9,8 +9,8 @@ use tokio_rustls::TlsAcceptor;
 
 use super::config::{HTTP_LOG, HttpsFiles};
 use super::counters::HttpCounters;
-use tidings::trust::expiry::{CertificateEnd, warn_of_expiry};
-use tidings::trust::tls::{self, Https, PemError};
+use tidings::internal::tls::{self, Https, PemError};
+use tidings::internal::{CertificateEnd, warn_of_expiry};
 
 /// The certificate in use, and the files it came from.
 #[derive(Debug)]

@@ -16,8 +16,8 @@ use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
 use crate::formats::prefixes::PrefixTable;
 use crate::sources::{DATACENTER_DEFAULT, ExportedServices, SourceCounters};
-use tidings::driver::operator::{ShownSetting, TokenRule};
-use tidings::trust::tls::PemError;
+use tidings::internal::operator::{ShownSetting, TokenRule};
+use tidings::internal::tls::PemError;
 use tidings_core::collect::CollectTree as _;
 
 /// Log target of the HTTP server.

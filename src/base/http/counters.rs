@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::unfinished::UnfinishedBodies;
 use crate::counters::{LabeledFamily, counters};
-use tidings::driver::name_counters::NameCounters;
+use tidings::internal::NameCounters;
 
 counters! {
     /// The live counters of the HTTP server.

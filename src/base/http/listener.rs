@@ -33,7 +33,7 @@ use super::slow_clients::MinimumSpeedStream;
 use super::unsent::UnsentResponses;
 use crate::catalog::caller::{CallerMachine, run_for_caller};
 use crate::connections::{CURRENT_CONNECTION, ClientConnection, ClientConnections, ClientOrigin};
-use tidings::host::panics::Panics;
+use tidings::internal::Panics;
 
 /// Maximum number of connections that wait in the operating system's queue until they are accepted.
 const BACKLOG: u32 = 4_096;

@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, HeaderName, StatusCode};
 use super::error_response::ErrorResponse;
 use crate::catalog::caller::CallerMachine;
 use crate::connections::ClientOrigin;
-use tidings::host::socket_owner::owner_of_connection;
+use tidings::internal::machine::owner_of_connection;
 
 /// Every request of a health check has this header. Any user can register a check, and so write a request that comes
 /// from the agent's user.

@@ -4,7 +4,7 @@ use super::LocalServiceError;
 use super::SERVICES_LOG;
 use super::requester::Requester;
 use super::running::LocalServicesInner;
-use tidings::driver::operator::{AskingClient, NotedChange};
+use tidings::internal::operator::{AskingClient, NotedChange};
 use tidings_core::ledger::Replica;
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;

@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use super::SERVICES_LOG;
-use tidings::store::data_dir::DataDirError;
-use tidings::store::journal::{Journal, JournalEntry, replays_whole};
-use tidings::store::state_file::{StateFile, StateFileContent};
+use tidings::internal::data_dir::DataDirError;
+use tidings::internal::{Journal, JournalEntry, StateFile, StateFileContent, replays_whole};
 use tidings_writes::ledger::SavedStatement;
 use tidings_writes::saved::{SavedInstance, SavedLevel};
 
@@ -58,8 +57,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::checks::{AliasCheck, CheckKind, GrpcCheck, HttpCheck, TlsVerification, UdpCheck};
-    use crate::checks::{Check, Level};
+    use crate::checks::{AliasCheck, Check, CheckKind, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck};
     use crate::services::ExternalNode;
     use tidings_core::ledger::WeightOverride;
     use tidings_core::own::Maintenance;

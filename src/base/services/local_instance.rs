@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::{ExternalNode, LocalCheck, Maintenance, Origin};
 use crate::checks::Level;
-use tidings::registry::{Story, StoryStep};
 use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::wire::{Story, StoryStep};
 use tidings_writes::AgentWrites;
 
 /// A service instance registered at this agent, with its checks and maintenance.

@@ -29,7 +29,7 @@ impl Maintenance {
     #[must_use]
     pub fn ends_after(mut self, span: Duration) -> Self {
         let span = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
-        self.until_ms = Some(tidings::driver::unix_ms().saturating_add(span));
+        self.until_ms = Some(tidings::internal::unix_ms().saturating_add(span));
         self
     }
 }

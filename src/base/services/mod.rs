@@ -39,7 +39,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::checks::{Check, CheckOutcome};
-use tidings::driver::name_counters::NamedCounts;
+use tidings::internal::NamedCounts;
 use tidings::registry::{DrainedInstance, Registry};
 use tidings_core::own::{FieldChange, InstanceChange};
 use tidings_core::records::{Instance, InstanceStatus, Key};
@@ -55,7 +55,7 @@ pub use self::local_instance::LocalInstance;
 pub use self::maintenance::Maintenance;
 use self::running::LocalServicesInner;
 pub use self::stats::LocalServiceStats;
-pub use tidings::registry::PROGRAM_ENDED_TAG;
+pub use tidings::internal::PROGRAM_ENDED_TAG;
 pub(crate) use tidings_writes::SERVICES_LOG;
 #[doc(hidden)]
 pub use tidings_writes::check_definitions;

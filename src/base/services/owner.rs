@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::requester::{Requester, run_for};
 use super::{LocalInstance, LocalServiceError, LocalServices, Origin};
-use tidings::driver::operator::{
+use tidings::internal::operator::{
     AskingClient, ChangedInstance, InstanceEdit, NotedChange, OperatorChange, OwnerError, OwnerRefusal,
     OwnerRefusalKind,
 };

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::listener_watch::ListenersByPort;
 use super::running::LocalServicesInner;
 use crate::checks::{self, Check, CheckOutcome, KnownListeners};
-use tidings::host::{interfaces, machine::host_name};
+use tidings::internal::machine::{self, host_name};
 use tidings_core::own::CHANGES_PER_TURN;
 use tidings_core::records::{Endpoint, Host};
 use tidings_writes::{PortState, WatchedPort};
@@ -142,7 +142,7 @@ struct MachineAddresses {
 
 impl MachineAddresses {
     fn of(shared: &LocalServicesInner) -> Self {
-        Self { advertised: shared.registry.peer().addr.ip().to_canonical(), all: interfaces::ips(), name: host_name() }
+        Self { advertised: shared.registry.peer().addr.ip().to_canonical(), all: machine::ips(), name: host_name() }
     }
 
     fn has(&self, ip: IpAddr) -> bool {

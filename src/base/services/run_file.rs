@@ -7,9 +7,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tidings::driver::unix_ms;
-use tidings::host::machine::variable;
-use tidings::store::state_file::StateFile;
+use tidings::internal::machine::variable;
+use tidings::internal::{StateFile, unix_ms};
 use tidings_writes::last_run::{Absence, LastRun, RunEnd};
 
 const LAST_RUN: StateFile = StateFile { name: "last-run.jsonl", bytes_max: 4_096 };

@@ -15,15 +15,15 @@ use super::local_instance::failed_checks;
 use super::saver::{ServicesSaver, keep_saving};
 use crate::catalog::index_updater::LocalChanges;
 use crate::formats::consul_original::ConsulOriginal;
-use tidings::driver::unix_ms;
-use tidings::host::panics::Panics;
-use tidings::registry::{Registry, Story, StoryStep};
+use tidings::internal::{Panics, unix_ms};
+use tidings::registry::Registry;
 use tidings_core::effect::{Input, InputError, Report};
 use tidings_core::member_writes::{MemberWrites, ProgramWrites};
 use tidings_core::node::Node;
 use tidings_core::own::OwnInstances;
 use tidings_core::records::Key;
 use tidings_core::time::{ClockReading, Time};
+use tidings_core::wire::{Story, StoryStep};
 use tidings_writes::{AgentSetup, AgentWrites, SavedFiles, WriteTicket};
 
 type Answer = Result<(), LocalServiceError>;

@@ -11,7 +11,7 @@ use super::requester::{Requester, require_service};
 use super::running::LocalServicesInner;
 use super::{LocalServiceError, LocalServices};
 use crate::checks::Check;
-use tidings::driver::operator::ChangedInstance;
+use tidings::internal::operator::ChangedInstance;
 use tidings_core::ledger::{Rank, Replica, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::own::FieldChange;

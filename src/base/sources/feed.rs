@@ -11,7 +11,7 @@ use super::counters::SourceCounters;
 use super::twins::TwinFilter;
 use crate::catalog::changes::Changes;
 use crate::catalog::metadata::remove_private_meta;
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings::registry::Registry;
 use tidings_core::sources::{Import, Importer, Rejections, SourceEvent, SourceKind, SourceLink, SourceState};
 use tidings_core::time::Time;

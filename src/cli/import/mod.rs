@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::{Map, Value};
-use tidings::net::advertise::Advertise;
+use tidings::internal::Advertise;
 use tidings_agent_api::consul::{consul_check, consul_check_ignored, consul_service, has_unknown_field};
 use tidings_agent_base::checks::Check;
 use tidings_agent_base::formats::json_body::JsonBody;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidings::driver::operator::TokenRule;
+use tidings::internal::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_agent_api::server::HttpServer;
 use tidings_agent_base::dns::DnsServer;

@@ -279,7 +279,7 @@ impl<'a> Control<'a> {
             }
             ControlCommand::View => jsonl::view(&ShownView::of(self.registry, &self.me.cluster)),
             ControlCommand::Stats => {
-                let stats = self.registry.stats().await.map_err(|e| ControlError::Registry(chain(&e)))?;
+                let stats = self.registry.seam().member_stats().await.map_err(|e| ControlError::Registry(chain(&e)))?;
                 let dns = self.dns.map(DnsCountersHandle::read);
                 let dns = dns.iter().flat_map(DnsStats::each);
                 jsonl::stats(stats.each().chain(self.services.stats().each()).chain(dns))
@@ -321,7 +321,8 @@ impl<'a> Control<'a> {
 
     async fn explain(&self, name: &str) -> Result<String, ControlError> {
         let member = self.member(name)?;
-        let explanation = self.registry.explain(member.peer.id).await.map_err(|e| ControlError::Registry(chain(&e)))?;
+        let explanation =
+            self.registry.seam().explain(member.peer.id).await.map_err(|e| ControlError::Registry(chain(&e)))?;
         let gone = || ControlError::NoMember { name: name.to_owned(), suggestion: String::new() };
         Ok(jsonl::explanation(&explanation.ok_or_else(gone)?))
     }

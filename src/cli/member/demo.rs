@@ -2,7 +2,7 @@
 
 use std::error::Error as _;
 
-use tidings::host::signals::Signals;
+use tidings::internal::signals::Signals;
 use tidings::registry::StartError;
 use tidings_demo::{DemoError, NODES, NODES_MAX, NODES_MIN};
 

@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::time::Duration;
 
 use clap::Arg;
-use tidings::host::machine::{DEFAULT_CLUSTER, host_name};
+use tidings::internal::machine::{DEFAULT_CLUSTER, host_name};
 use tidings_agent_base::http::config::ConfigEntry;
 use tidings_agent_base::http::local_user::is_own;
 use tidings_agent_base::listeners;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tidings::host::signals::Hangup;
+use tidings::internal::signals::Hangup;
 use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
 use tidings_agent_api::server::HttpServer;
 use tidings_agent_base::dns::{DnsCountersHandle, DnsServer};

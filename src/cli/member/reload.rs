@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidings::trust::expiry::CertificateEnd;
-use tidings::trust::tls::{PemError, certificates};
+use tidings::internal::CertificateEnd;
+use tidings::internal::tls::{PemError, certificates};
 use tidings_agent_api::server::HttpServer;
 use tidings_agent_base::http::auth::Tokens;
 use tidings_agent_base::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
@@ -16,11 +16,10 @@ use tidings_core::records::{Key, MemberTags};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, timeout};
 
-use crate::CLI_LOG;
 use crate::settings::config::{self, MemberSettings, Values};
 use crate::settings::node_args::{NodeArgs, instance_id};
 use crate::settings::validate::{check_changeable, validate};
-use crate::{Cli, CliCommand, set_log_level};
+use crate::{CLI_LOG, Cli, CliCommand, set_log_level};
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::reloaded::Reloaded;
 use tidings_client::spec::tags;

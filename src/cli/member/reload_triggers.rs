@@ -1,6 +1,6 @@
 //! What starts a reload of the configuration: SIGHUP, or `consul reload`.
 
-use tidings::host::signals::Hangup;
+use tidings::internal::signals::Hangup;
 use tidings_agent_api::server::HttpServer;
 use tokio::sync::{mpsc, oneshot};
 

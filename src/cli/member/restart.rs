@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidings::host::signals::Signals;
+use tidings::internal::signals::Signals;
 use tidings::registry::Registry;
 use tidings_core::effect::UnconfirmedReason;
 

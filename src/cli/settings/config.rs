@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use super::tuning;
 use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
-use tidings::store::saved_cluster;
+use tidings::internal::data_dir::check_cluster;
 use tidings_agent_base::http::config::ConfigEntry;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::settings::profile::Profile;
@@ -225,8 +225,7 @@ fn check(file: &FileArg, options: &[OsString]) -> Result<String, CliFailure> {
     let missing = ["name", "cluster"].into_iter().filter(|id| !merged.is_given(id));
     let notes: String = missing.map(|id| format!("the file has no {id}, so the start needs --{id}\n")).collect();
     if let Some(dir) = node.data_dir.as_ref().filter(|_| merged.is_given("cluster")) {
-        saved_cluster::check(dir, node.cluster.as_str())
-            .map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
+        check_cluster(dir, node.cluster.as_str()).map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
     }
     let has_slips = super::validate::likely_slips(&member.shown).next().is_some();
     #[cfg(unix)]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use tidings::store::data_dir::make_private;
+use tidings::internal::data_dir::make_private;
 use tidings_agent_base::http::config::ConfigEntry;
 use xxhash_rust::xxh3::xxh3_64;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidings::trust::tls;
+use tidings::internal::tls;
 use tidings_agent_api::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
 use tidings_agent_base::checks::{CHECK_SPAN_MAX, SPAN_MIN};
 use tidings_agent_base::formats::prefixes::{PrefixRule, PrefixTable};
@@ -16,8 +16,7 @@ use tidings_agent_base::sources::DATACENTER_DEFAULT;
 use tidings_core::grammar::parse_socket_addr;
 use tidings_core::records::check_name;
 
-use crate::CLI_LOG;
-use crate::parse_span;
+use crate::{CLI_LOG, parse_span};
 use tidings_client::HTTP_PORT;
 use tidings_client::exit::{CliFailure, Exit};
 

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Arg;
-use tidings::host::machine::DEFAULT_GOSSIP;
-use tidings::identity::IdentityFiles;
+use tidings::internal::IdentityFiles;
+use tidings::internal::machine::DEFAULT_GOSSIP;
 use tidings_core::grammar::parse_socket_addr;
 
 use super::data_dir_user::is_of_agent;

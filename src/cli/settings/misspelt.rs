@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::{Command, CommandFactory as _};
-use tidings::registry::protections;
+use tidings::internal::protections;
 use tidings_agent_base::http::config::ConfigEntry;
 
 use super::config::is_default;

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use super::tuning;
 use tidings::MemberTags;
-use tidings::host::machine::DEFAULT_GOSSIP;
-use tidings::registry::{Advertise, Builder, JoinPolicyKind, MemberOptions, Registry, Target, TargetError};
-use tidings::store::recorder::RECORDING_BYTES_MAX;
+use tidings::internal::machine::DEFAULT_GOSSIP;
+use tidings::internal::{Advertise, JoinPolicyKind, MemberOptions, RECORDING_BYTES_MAX};
+use tidings::registry::{Builder, Registry, Target, TargetError};
 use tidings_agent_base::services::ServiceDefinition;
 use tidings_core::grammar::parse_socket_addr;
 use tidings_core::node::RESTART_WAIT_MAX;
@@ -337,7 +337,7 @@ impl NodeArgs {
             identity_operators: self.identity.identity_operators.clone(),
             allow_default_policy: self.identity.allow_default_policy,
         };
-        Ok((options.apply(Registry::builder(&self.cluster, &self.name)).tuning(tuning), estimate))
+        Ok((options.apply(Registry::builder(&self.cluster, &self.name)).core_tuning(tuning), estimate))
     }
 
     /// How the node prints its view. Follows from `--output`, `--control` and whether standard output is a terminal.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use clap::builder::{PossibleValue, ValueParser};
 use clap::{Arg, Command};
-pub(crate) use tidings::host::machine::variable;
+pub(crate) use tidings::internal::machine::variable;
 use tidings_core::grammar::{parse_bool, parse_word, split_list, split_words};
 
 use super::setting::{is_boolean, key, without_secrets};

@@ -1,7 +1,7 @@
 //! A revocation holds at every member, or the operator is told where it does not.
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SanType};
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 
 use super::*;
 

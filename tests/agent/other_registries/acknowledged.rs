@@ -1,6 +1,6 @@
 //! What an agent has acknowledged of a shared instance stays true. `tidings-sim agents` has the random histories.
 
-use tidings::driver::operator::{OperatorChange, OwnerError, OwnerRefusalKind};
+use tidings::internal::operator::{OperatorChange, OwnerError, OwnerRefusalKind};
 use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, ServiceDefinition};
 use tidings_core::effect::Report;
 use tidings_core::journal::{JournalText, JournalWrite};
@@ -157,7 +157,7 @@ async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_
     std::fs::write(path, text).unwrap();
 
     // This is what an agent has saved that has forgotten a removal of this moment.
-    let now_us = (tidings::driver::unix_ms() + 1) * 1_000;
+    let now_us = (tidings::internal::unix_ms() + 1) * 1_000;
     let clock = json!({ "time_us": now_us, "horizons_us": [now_us, now_us], "informed_until_us": 0 });
     let clock: SavedStatement = serde_json::from_value(json!({ "key": "clock", "clock": clock })).unwrap();
     let mut journal = JournalText::new(u64::MAX);

@@ -4,7 +4,7 @@ use bytes::Buf as _;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 use tidings::Instance;
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings::registry::Registration;
 use tidings_agent_api::zookeeper::node::{EphemeralNode, NodeHead};
 use tidings_agent_base::formats::prefixes::PrefixTable;

@@ -3,7 +3,7 @@
 use super::registries::nacos::NacosClient;
 use super::registries::zookeeper_client::{EPHEMERAL, ZkClient, ZkSession, field, int};
 use super::*;
-use tidings::identity::authority;
+use tidings::internal::authority;
 
 const SHOP: &str = "the-secret-of-the-shop";
 const OPS: &str = "the-secret-of-operators";

@@ -22,7 +22,7 @@ use crate::support::members::{builder, member, soon, until};
 use crate::support::polling::{eventually, poll};
 use prost::Message;
 use serde_json::{Value, json};
-use tidings::driver::operator::OperatorChange;
+use tidings::internal::operator::OperatorChange;
 use tidings::registry::{JoinPolicy, Registry, Service};
 use tidings::{InstanceStatus, MemberState};
 use tidings_agent::http::auth::Tokens;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use peers::{ADDRESS, NAME, SEED, View, report};
-use tidings::trust::keys::ClusterKey;
+use tidings::registry::ClusterKey;
 use tidings::{Instance, Registry};
 use tokio::io::{AsyncBufReadExt, BufReader};
 

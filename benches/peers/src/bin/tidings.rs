@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use peers::{ADDRESS, Command, Commands, NAME, SEED, View, time_lookups, visit};
-use tidings::trust::keys::ClusterKey;
+use tidings::registry::ClusterKey;
 use tidings::{Instance, Registry};
 
 #[tokio::main(flavor = "current_thread")]

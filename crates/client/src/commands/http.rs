@@ -11,7 +11,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rustls::CertificateError;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tidings::host::machine::variable;
+use tidings::internal::machine::variable;
 use tidings_core::grammar::{parse_word, with_default_port};
 use tidings_core::text_file::read_text_file;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hyper::Method;
 use serde_json::{Value, json};
-use tidings::host::machine::variable;
+use tidings::internal::machine::variable;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::text_file::{read_text, read_text_file};
 

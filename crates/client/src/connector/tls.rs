@@ -10,7 +10,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, ConfigBuilder, InconsistentKeys, RootCertStore, WantsVerifier};
 use rustls_native_certs::ErrorKind;
-use tidings::trust::tls::{PemError, certificates, private_key};
+use tidings::internal::tls::{PemError, certificates, private_key};
 
 use super::any_certificate::AnyCertificate;
 use super::is_resource_shortage;

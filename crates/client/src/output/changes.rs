@@ -163,7 +163,7 @@ impl ReportedState {
                 Some(self.member_down(member, Some(GoneReason::Forgotten)))
             }
             Event::Warning(warning) => {
-                Some(ClusterChange::Error { reason: tidings::driver::warning_text(&warning, None) })
+                Some(ClusterChange::Error { reason: tidings::internal::warning_text(&warning, None) })
             }
             // A fatal event ends the process, which prints the reason.
             _ => None,

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::Serialize;
-use tidings::registry::{Drained, Explanation, MemberFault, StoryStep};
+use tidings::internal::{Explanation, MemberFault};
+use tidings::registry::Drained;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::GoneReason;
 use tidings_core::membership::{Member, MemberState, Peer};
@@ -16,6 +17,7 @@ use tidings_core::records::{Instance, Key, MemberTags};
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::sources::Origin;
 use tidings_core::view::calls::CallVerdict;
+use tidings_core::wire::StoryStep;
 use tidings_writes::LocalCheck;
 
 use super::call_changes::CallChange;

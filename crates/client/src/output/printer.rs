@@ -288,7 +288,7 @@ impl<'a> Printer<'a> {
         let states = shown.members.iter().map(|member| (member.member_id.clone(), member.state));
         self.faults.update(states, |id| {
             let (registry, id) = (self.registry.clone(), u64::from_str_radix(id, 16).map(NodeId));
-            async move { Some(registry.explain(id.ok()?).await.ok()??.fault?.as_str().to_owned()) }
+            async move { Some(registry.seam().explain(id.ok()?).await.ok()??.fault?.as_str().to_owned()) }
         });
         shown.members.iter_mut().for_each(|member| member.fault = self.faults.of(&member.member_id));
     }

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings::registry::Origin;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Instance, InstanceStatus};

@@ -95,7 +95,7 @@ impl ShownView {
             addr: member.peer.addr.to_string(),
             zone: Arc::clone(&member.zone),
             state: member.state,
-            age: if member.peer.id == peer.id { None } else { registry.age(&member.last_heard) },
+            age: if member.peer.id == peer.id { None } else { registry.seam().age(&member.last_heard) },
             software: Arc::clone(&member.software),
             replaced: is_replaced_in(member, &listed),
             fault: None,

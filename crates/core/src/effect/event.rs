@@ -57,6 +57,7 @@ pub enum Event {
     /// unreachable. False: another member answers again.
     CutOff(bool),
     /// The result of an [`Input::Forget`](super::Input::Forget).
+    #[doc(hidden)]
     Forgetting {
         /// The member that was to be forgotten.
         id: NodeId,
@@ -80,6 +81,7 @@ pub enum Event {
     },
     /// An [`Input::Drain`](super::Input::Drain) or [`Input::Confirm`](super::Input::Confirm) is done, or its time is
     /// over.
+    #[doc(hidden)]
     Drained {
         /// The instance of the `Confirm`; `None` for a `Drain`.
         instance: Option<Key>,

@@ -55,6 +55,7 @@ impl Profile {
     }
 
     /// The protocol settings of this profile.
+    #[doc(hidden)]
     pub fn tuning(self) -> Tuning {
         let (ms, s) = (Duration::from_millis, Duration::from_secs);
         let shipped = Tuning::default();
@@ -85,6 +86,7 @@ impl Profile {
 
     /// The network that the profile is meant for, with 100 members. Estimates are based on it until there are
     /// measurements.
+    #[doc(hidden)]
     pub fn conditions(self) -> Conditions {
         let rtt = |smoothed, deviation| Rtt {
             smoothed: Duration::from_micros(smoothed),
@@ -104,6 +106,7 @@ impl Profile {
     ///
     /// # Errors
     /// [`SettingError::Range`] with the times that can be reached.
+    #[doc(hidden)]
     pub fn detecting_within(self, within: Duration) -> Result<Tuning, SettingError> {
         self.derive(&self.tuning(), within)
     }
@@ -155,6 +158,7 @@ impl Profile {
     /// # Errors
     /// As for [`detecting_within`](Self::detecting_within) and [`settings::check`]; [`SettingError::Conflict`] if the
     /// explicit settings make detection slower than `detect_within`.
+    #[doc(hidden)]
     pub fn settings<'k>(
         self,
         detect_within: Option<Duration>,

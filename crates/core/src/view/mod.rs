@@ -29,7 +29,7 @@ pub use failover::FAILOVER_RETURN_AFTER;
 pub use lists::Instances;
 pub use machine::{CallerMachine, OwnMachine};
 pub use packed_entry::PackedEntry;
-pub use reader::{LookupError, Members, ViewReader};
+pub use reader::{LookupError, Members, ViewControl, ViewReader};
 pub use selections::{CallCounters, Chooser, SelectionCounts};
 pub use snapshot::{Diff, KeepReason, Service, ServiceInstance, UnhealthyReason};
 pub use status::{Status, StopReason};

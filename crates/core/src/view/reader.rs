@@ -104,7 +104,7 @@ impl SharedView {
     }
 }
 
-/// What happens when a program doubts that a member is alive; see [`ViewReader::doubt`].
+/// What happens when a program doubts that a member is alive; see [`ViewControl::doubt`].
 #[derive(Default)]
 pub(super) struct DoubtHandler(pub(super) OnceLock<Box<dyn Fn(NodeId) + Send + Sync>>);
 
@@ -139,16 +139,9 @@ impl ViewReader {
     }
 
     /// The scope of this reader's lookups.
+    #[doc(hidden)]
     pub fn scope(&self) -> &LookupScope {
         &self.scope
-    }
-
-    /// Says that a member may be dead, because it refused a connection. The member of this view then probes it soon.
-    /// The doubt itself changes nothing. Does nothing if no live member maintains this view.
-    pub fn doubt(&self, member: NodeId) {
-        if let Some(handle) = self.shared.doubt_handler.0.get() {
-            handle(member);
-        }
     }
 
     /// Returns the service if it has at least one healthy instance. The first lookup of a service decodes its
@@ -326,11 +319,13 @@ impl ViewReader {
 
     /// Like [`service`](Self::service), but a service that is not read yet stays packed: what the caller decodes is
     /// freed with the result.
+    #[doc(hidden)]
     pub fn peek(&self, name: &str) -> Option<Arc<Service>> {
         self.peek_at(&*self.slot(name)?)
     }
 
     /// Whether the instances of the service are decoded for good, because they were asked for.
+    #[doc(hidden)]
     pub fn is_read(&self, name: &str) -> bool {
         self.slot(name).is_some_and(|slot| slot.load().is_read())
     }
@@ -341,16 +336,19 @@ impl ViewReader {
 
     /// The slot that receives new snapshots of the service, in all namespaces and groups. Once no instance is known,
     /// the slot keeps a last, empty snapshot, and later snapshots go to a new slot.
+    #[doc(hidden)]
     pub fn slot(&self, name: &str) -> Option<Arc<ServiceSlot>> {
         self.shard(name)?.get(name).map(Arc::clone)
     }
 
     /// The number of publications so far. Read it before the view: then the view is at least as new as this number.
+    #[doc(hidden)]
     pub fn published(&self) -> u64 {
         self.shared.published.load(Ordering::Acquire)
     }
 
     /// How often each instance was chosen since the start, by all choosers that use this view.
+    #[doc(hidden)]
     pub fn selections(&self) -> SelectionCounts {
         self.shared.choosers.selections()
     }
@@ -359,22 +357,6 @@ impl ViewReader {
     #[doc(hidden)]
     pub fn instances_with_open_calls(&self, owner: NodeId) -> Option<Vec<Key>> {
         self.shared.choosers.with_open_calls(owner)
-    }
-
-    /// The retries and ejections of all choosers that use this view.
-    #[doc(hidden)]
-    pub fn call_counters(&self) -> &CallCounters {
-        &self.shared.call_counters
-    }
-
-    /// Registers a chooser, so that its choices are counted until it is retired.
-    pub fn register_chooser<C: Chooser + 'static>(&self, chooser: &Arc<C>) {
-        self.shared.choosers.register(chooser);
-    }
-
-    /// Removes a chooser and keeps its counts. Both happen under one lock, so that no total ever decreases.
-    pub fn retire_chooser<C: Chooser>(&self, chooser: &Arc<C>) {
-        self.shared.choosers.retire(chooser);
     }
 
     /// Whether the member has stopped, so that lookups fail.
@@ -401,11 +383,13 @@ impl ViewReader {
     }
 
     /// The sources that members of the cluster import, sorted by name: other regions, Kubernetes, other registries.
+    #[doc(hidden)]
     pub fn sources(&self) -> Arc<Vec<SourceStatus>> {
         self.shared.sources.load_full()
     }
 
     /// Whether the instances of this other region are known. The name is in lower case.
+    #[doc(hidden)]
     pub fn knows_region(&self, name: &str) -> bool {
         self.shared.regions.load().contains_key(name)
     }
@@ -442,9 +426,38 @@ impl ViewReader {
     pub fn stop_reason(&self) -> Option<StopReason> {
         self.shared.status.stop_reason()
     }
+}
+
+/// What changes a view or its member. The library does not export it, so a program's reader only reads.
+#[derive(Clone, Copy, Debug)]
+pub struct ViewControl<'a>(pub &'a ViewReader);
+
+impl<'a> ViewControl<'a> {
+    /// Says that a member may be dead, because it refused a connection. The member of this view then probes it soon.
+    /// The doubt itself changes nothing. Does nothing if no live member maintains this view.
+    pub fn doubt(self, member: NodeId) {
+        if let Some(handle) = self.0.shared.doubt_handler.0.get() {
+            handle(member);
+        }
+    }
+
+    /// The retries and ejections of all choosers that use this view.
+    pub fn call_counters(self) -> &'a CallCounters {
+        &self.0.shared.call_counters
+    }
+
+    /// Registers a chooser, so that its choices are counted until it is retired.
+    pub fn register_chooser<C: Chooser + 'static>(self, chooser: &Arc<C>) {
+        self.0.shared.choosers.register(chooser);
+    }
+
+    /// Removes a chooser and keeps its counts. Both happen under one lock, so that no total ever decreases.
+    pub fn retire_chooser<C: Chooser>(self, chooser: &Arc<C>) {
+        self.0.shared.choosers.retire(chooser);
+    }
 
     /// Does the same as [`View::stop`](super::View::stop). Needed after a panic of the thread that owned the view.
-    pub fn stop(&self, reason: StopReason) {
-        self.shared.status.stop(reason);
+    pub fn stop(self, reason: StopReason) {
+        self.0.shared.status.stop(reason);
     }
 }

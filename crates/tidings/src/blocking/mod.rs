@@ -24,12 +24,12 @@ mod client;
 mod iter;
 mod registration;
 mod registry;
-mod timers;
+pub(crate) mod timers;
 mod waiting;
 
 pub use self::client::ServiceClient;
 pub use self::iter::{AsyncSource, Iter, TimedOut};
 pub use self::registration::Registration;
 pub use self::registry::Registry;
-pub use self::timers::Timers;
+use self::timers::Timers;
 pub use self::waiting::{wait, wait_timeout};

@@ -5,10 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Iter, Registration, ServiceClient, Timers, wait};
+use crate::driver::DriverStartError;
 use crate::messaging::{MemberAnswers, MessagingError, Query, QueryHandler, Subscriber, ValueWatch};
-use crate::registry::{
-    Drained, DriverStartError, EventStream, LeaveError, MissingServices, RegisterError, StartError, StopReason,
-};
+use crate::registry::{Drained, EventStream, LeaveError, MissingServices, RegisterError, StartError, StopReason};
 use crate::{Builder, Instance, Service, ServiceWatch};
 
 /// A [handle to a member](crate::Registry) whose calls block. Clones are handles to the same member.

@@ -12,7 +12,7 @@ use super::check_runner::{CheckRunner, HealthCheckResult};
 use super::measurer::MeasureRequest;
 use crate::driver::explanation::{Explanation, MissingStory};
 use crate::driver::operator::{ChangedInstance, OwnerRefusal};
-use crate::driver::stats::Stats;
+use crate::driver::stats::MemberStats;
 use crate::identity::IdentityError;
 use crate::identity::renewal::Renewal;
 use crate::registry::{ChangeTagsError, TagEdit};
@@ -90,7 +90,7 @@ pub(crate) enum DriverCommand {
         done: oneshot::Sender<Result<(), MessagingError>>,
     },
     /// Report the metrics.
-    Stats(oneshot::Sender<Stats>),
+    Stats(oneshot::Sender<MemberStats>),
     /// Report why a member is believed to be in its current state.
     Explain(NodeId, oneshot::Sender<Option<Explanation>>),
     /// Fetch a story from another member.

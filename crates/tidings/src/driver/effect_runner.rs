@@ -20,7 +20,7 @@ use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
 use crate::driver::explanation::{Explanation, MissingStory};
 use crate::driver::operator;
-use crate::driver::stats::{DriverStats, HealthStats, Stats, WorkStats};
+use crate::driver::stats::{DriverStats, HealthStats, MemberStats, WorkStats};
 use crate::host::clock::{unix_ms, unix_s};
 use crate::host::random::salt;
 use crate::identity::renewal::Renewal;
@@ -771,9 +771,9 @@ impl EffectRunner {
         self.streams.has_responding_peer()
     }
 
-    pub(super) fn stats(&self) -> Stats {
+    pub(super) fn stats(&self) -> MemberStats {
         let (neighbours_connected, neighbours) = self.shared.neighbours.read();
-        Stats {
+        MemberStats {
             node: self.node.counters(),
             socket: self.socket.stats(),
             streams: self.streams.stats(),

@@ -9,7 +9,7 @@ mod drain_delay;
 mod effect_runner;
 mod event_publisher;
 pub(crate) mod explanation;
-pub mod gate;
+pub(crate) mod gate;
 mod handle;
 mod held_receipts;
 mod host_connects;
@@ -22,9 +22,9 @@ mod last_requests;
 mod measurer;
 mod member_troubles;
 pub(crate) mod message_router;
-pub mod name_counters;
+pub(crate) mod name_counters;
 mod neighbours;
-pub mod operator;
+pub(crate) mod operator;
 mod program_instances;
 mod pulse;
 mod saved_members;
@@ -33,7 +33,7 @@ mod shared_state;
 mod shared_writes;
 mod stall_figures;
 mod stall_log;
-pub mod stats;
+pub(crate) mod stats;
 #[cfg(feature = "test-cluster")]
 mod tampering;
 mod warning_text;
@@ -59,21 +59,20 @@ pub use self::held_receipts::OPEN_CALLS_WAIT_MAX;
 use self::host_connects::HostConnects;
 use self::join_progress::JoinProgress;
 use self::last_requests::LastRequests;
+pub use self::measurer::LAST_ANSWERS_WAIT;
 pub(crate) use self::measurer::MeasureRequest;
+pub(crate) use self::measurer::Measured;
 use self::measurer::Measurer;
-pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
-#[doc(hidden)]
-pub use self::member_troubles::MemberTroubles;
+pub(crate) use self::member_troubles::MemberTroubles;
 use self::member_troubles::TroubleWatch;
 use self::program_instances::ProgramInstances;
-#[doc(hidden)]
 pub use self::pulse::LoopPulse;
 use self::seed_list::SeedList;
 pub(crate) use self::shared_state::SharedDriverState;
 use self::shared_writes::SharedWrites;
 use self::stall_figures::StallFigureCopier;
 use self::stall_log::StallLog;
-pub use self::stall_log::{StallClass, StallSummary};
+pub use self::stall_log::StallSummary;
 pub use self::warning_text::warning_text;
 pub(crate) use self::watchdog::WatchedLoop;
 pub use self::watchdog::{LoopProbe, STALLED_META};
@@ -85,7 +84,8 @@ use crate::driver::join_diagnosis::diagnose_while_joining;
 use crate::driver::name_counters::ServiceCounters;
 use crate::driver::neighbours::{NeighbourConnections, NeighbourCounts};
 use crate::driver::operator::{OperatorDesk, OperatorServer, is_operator_request};
-pub use crate::host::clock::{MemberClock, unix_ms};
+pub(crate) use crate::host::clock::MemberClock;
+pub use crate::host::clock::unix_ms;
 use crate::host::panics::Panics;
 use crate::host::random::{NoRandomBytes, random};
 use crate::host::ticks::{TickSchedule, Ticks};
@@ -115,7 +115,7 @@ use tidings_core::view::{Status, StopReason, View};
 use tidings_core::wire::cluster_tag;
 
 /// How long the driver runs on after it has sent its leave message, so that repeats of the message are sent too.
-pub const LEAVE_LINGER: Duration = Duration::from_millis(200);
+pub(crate) const LEAVE_LINGER: Duration = Duration::from_millis(200);
 
 /// Limit on batches that are read from the socket before the driver does other work.
 const BATCHES_PER_TURN: usize = 64;

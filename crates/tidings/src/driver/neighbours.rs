@@ -356,7 +356,7 @@ mod tests {
         let mut stranger = poll(async || TcpStream::connect(addr).await.map_err(|error| error.to_string())).await;
         stranger.write_all(&[7; INTRODUCTION_BYTES]).await.expect("the connection is open");
         assert_eq!(stranger.read(&mut [0]).await.ok(), Some(0));
-        assert_eq!(member.stats().await.expect("it runs").driver.neighbours_refused, 1);
+        assert_eq!(member.seam().member_stats().await.expect("it runs").driver.neighbours_refused, 1);
         member.leave().await.expect("it leaves");
         eventually("the port is free", async || TcpListener::bind(addr).await.is_ok()).await;
     }
@@ -411,7 +411,7 @@ mod tests {
         for stranger in &mut strangers {
             assert_eq!(soon(stranger.read(&mut [0])).await.ok(), Some(0));
         }
-        let refused = listening.member.stats().await.expect("it runs").driver.neighbours_refused;
+        let refused = listening.member.seam().member_stats().await.expect("it runs").driver.neighbours_refused;
         assert_eq!(refused, strangers.len() as u64);
         assert!(neighbours.iter().all(is_held));
     }
@@ -432,7 +432,7 @@ mod tests {
         let introduction = Introduction::new(listening.cluster, None, &peer(3), listening.me.nonce);
         slow_neighbour.write_all(&introduction.0).await.expect("the connection is open");
         assert!(soon(Introduction::read(&mut slow_neighbour)).await.is_some() && is_held(&neighbour));
-        assert_eq!(listening.member.stats().await.expect("it runs").driver.neighbours_refused, 0);
+        assert_eq!(listening.member.seam().member_stats().await.expect("it runs").driver.neighbours_refused, 0);
     }
 
     #[tokio::test]

@@ -30,7 +30,7 @@ use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
 use tidings_core::effect::Warning;
 use tidings_core::membership::{Member, MemberState, NodeId, Peer};
-use tidings_core::view::{Status, StopReason, ViewReader};
+use tidings_core::view::{Status, StopReason, ViewControl, ViewReader};
 
 /// How many members that are no longer listed keep their names for explanations and events.
 const DEPARTED_MAX: usize = 256;
@@ -171,7 +171,7 @@ impl SharedDriverState {
 
     /// Publishes that the driver has stopped. Call it after everything that belongs to the driver was dropped.
     pub(super) fn publish_stop(&self, reason: StopReason) {
-        self.reader.stop(reason);
+        ViewControl(&self.reader).stop(reason);
         self.pulse.expect_at(None);
         // Closing the gate ends the servers that wait for it. The stop reason is stored first, so that they can read
         // it.

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::DriverCommand;
 use crate::host::clock::MemberClock;
-use crate::registry::AgentSeam;
+use crate::registry::seam::AgentSeam;
 use tidings_core::member_writes::{MemberWrites, ProgramWrites};
 use tidings_core::time::Time;
 

@@ -13,7 +13,7 @@ use tidings_core::node::{Node, QueueLengths};
 use tidings_core::view::Sizes;
 
 /// If a timer fires more than this much too late, this process has stalled. That is counted and logged.
-pub const STALL: Duration = Duration::from_millis(250);
+pub(crate) const STALL: Duration = Duration::from_millis(250);
 
 /// Metrics of a driver.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -187,7 +187,7 @@ impl WorkStats {
 /// All metrics of a member: what it has counted since its start, and what it holds now.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
-pub struct Stats {
+pub struct MemberStats {
     /// Metrics of the node.
     pub node: Counters,
     /// Metrics of the socket.
@@ -214,7 +214,32 @@ pub struct Stats {
     pub propagation: Histogram,
 }
 
+/// The counters of a member since its start, and its current sizes. They have the names of `tidings stats`.
+///
+/// ```
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let registry = tidings::Registry::builder("demo", "shop").start().await?;
+/// assert_eq!(registry.stats().await?.get("view_members"), Some(1));
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone, Debug)]
+pub struct Stats(pub(crate) MemberStats);
+
 impl Stats {
+    /// The value with this name; `None` if there is no such name.
+    pub fn get(&self, name: &str) -> Option<u64> {
+        self.each().find_map(|(known, value)| (known == name).then_some(value))
+    }
+
+    /// Every value with its name.
+    pub fn each(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        self.0.each()
+    }
+}
+
+impl MemberStats {
     /// Returns every metric with its name.
     pub fn each(&self) -> impl Iterator<Item = (&'static str, u64)> {
         self.node
@@ -387,7 +412,7 @@ mod tests {
 
     #[test]
     fn every_figure_has_a_name_of_its_own() {
-        let stats = Stats { view: Sizes { members: 3, ..Sizes::default() }, ..Stats::default() };
+        let stats = MemberStats { view: Sizes { members: 3, ..Sizes::default() }, ..MemberStats::default() };
         let by_name: BTreeMap<_, _> = stats.each().collect();
         assert_eq!(by_name.len(), stats.each().count());
         assert_eq!(by_name["view_members"], 3);

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::DriverCommand;
-use crate::registry::AgentSeam;
+use crate::registry::seam::AgentSeam;
 use tidings_core::effect::Outbox;
 use tidings_core::node::Node;
 use tidings_core::view::StopReason;

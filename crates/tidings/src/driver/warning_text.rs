@@ -3,7 +3,6 @@
 use tidings_core::effect::{KeyProblem, Warning};
 
 /// The warning as an operator reads it. `cluster` is the name of this member's cluster, if the caller has it.
-#[doc(hidden)]
 pub fn warning_text(warning: &Warning, cluster: Option<&str>) -> String {
     match warning {
         Warning::OtherCluster { from, .. } => {

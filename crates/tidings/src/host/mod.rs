@@ -2,16 +2,16 @@
 //! panics, network interfaces, listen queues and the owners of sockets.
 
 pub(crate) mod clock;
-pub mod command;
+pub(crate) mod command;
 pub(crate) mod descriptors;
-pub mod interfaces;
-pub mod machine;
+pub(crate) mod interfaces;
+pub(crate) mod machine;
 mod netlink;
-pub mod panics;
+pub(crate) mod panics;
 pub(crate) mod random;
-pub mod signals;
+pub(crate) mod signals;
 mod sock_diag;
-pub mod socket_owner;
+pub(crate) mod socket_owner;
 pub(crate) mod tcp_backlog;
 pub(crate) mod ticks;
 pub(crate) mod timer;

@@ -10,6 +10,7 @@ use super::text::{Labels, MetricFamily, MetricKind, MetricsPage};
 /// A metric family, and the counters that it displays.
 #[derive(Clone, Copy, Debug)]
 pub struct DisplayedCounters {
+    /// The name and the help of the metric.
     pub family: MetricFamily,
     of: CounterLabels,
     /// Factor that converts a counter to the family's unit.
@@ -65,17 +66,20 @@ impl DisplayedCounters {
 /// What the names of this program's own families begin with.
 const PREFIX: &str = "tidings_";
 
+/// One value that only grows.
 pub const fn counter(name: &'static str, help: &'static str) -> DisplayedCounters {
     DisplayedCounters::new(MetricKind::Counter, name, CounterLabels::One(name.split_at(PREFIX.len()).1), help)
 }
 
+/// One value that can also fall.
 pub const fn gauge(name: &'static str, help: &'static str) -> DisplayedCounters {
     DisplayedCounters::new(MetricKind::Gauge, name, CounterLabels::One(name.split_at(PREFIX.len()).1), help)
 }
 
 /// Counters, each with the value of its label.
-pub type LabeledCounters = &'static [(&'static str, &'static str)];
+pub(crate) type LabeledCounters = &'static [(&'static str, &'static str)];
 
+/// Several growing values that differ in one label.
 pub const fn counters(
     name: &'static str,
     label: &'static str,

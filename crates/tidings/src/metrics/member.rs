@@ -6,7 +6,8 @@ use std::time::Duration;
 use super::services;
 use super::table::{LIMITS_HIT, MEMBER_COUNTERS};
 use super::text::{MetricFamily, MetricKind, MetricsPage};
-use crate::registry::{Registry, Stats, Status};
+use crate::driver::stats::MemberStats;
+use crate::registry::{Registry, Status};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::histogram::{BOUNDS_US, Histogram};
 use tidings_core::membership::{MemberState, join, roster};
@@ -62,7 +63,13 @@ pub struct AddedSeries<'a> {
 }
 
 /// Writes all families of a member.
-pub fn write_member(page: &mut MetricsPage, registry: &Registry, cluster: &str, stats: &Stats, added: AddedSeries<'_>) {
+pub fn write_member(
+    page: &mut MetricsPage,
+    registry: &Registry,
+    cluster: &str,
+    stats: &MemberStats,
+    added: AddedSeries<'_>,
+) {
     identity(page, registry, cluster);
     members(page, registry);
     services::write(page, registry, added);
@@ -109,7 +116,7 @@ fn members(page: &mut MetricsPage, registry: &Registry) {
     }
     let own = registry.id();
     let others = members.iter().filter(|member| member.state == MemberState::Reachable && member.peer.id != own);
-    let oldest = others.filter_map(|member| registry.age(&member.last_heard)).max().unwrap_or(Duration::ZERO);
+    let oldest = others.filter_map(|member| registry.seam().age(&member.last_heard)).max().unwrap_or(Duration::ZERO);
     page.family(EVIDENCE);
     page.series(&[], oldest.as_secs_f64());
     page.family(LARGE_OWNERS);

@@ -7,7 +7,7 @@ mod services;
 mod table;
 mod text;
 
-pub use self::displayed::{DisplayedCounters, LabeledCounters, counter, counters, gauge};
+pub use self::displayed::{DisplayedCounters, counter, counters, gauge};
 pub use self::member::{AddedSeries, write_member};
 pub use self::services::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};
 pub use self::table::{LIMITS_HIT, MEMBER_COUNTERS};

@@ -8,7 +8,7 @@ use crate::Registry;
 use tidings_core::membership::MemberState;
 use tidings_core::name_counters::NameCounters;
 use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{CallCounters, SelectionCounts, Service};
+use tidings_core::view::{CallCounters, SelectionCounts, Service, ViewControl};
 
 /// Maximum number of services whose instances are counted by status on `/metrics`. If there are more, the last ones by
 /// name are left out, and `/metrics` shows how many.
@@ -85,7 +85,7 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSer
     let selections = reader.selections();
     page.family(SELECTIONS);
     let hidden = write_selections(page, &selections);
-    let CallCounters { retries, ejections } = reader.call_counters();
+    let CallCounters { retries, ejections } = ViewControl(&reader).call_counters();
     write_by_service(page, RETRIES, "kind", retries);
     write_by_service(page, EJECTIONS, "cause", ejections);
     page.family(LEFT_OUT);

@@ -17,6 +17,7 @@ pub enum MetricsFormat {
 }
 
 impl MetricsFormat {
+    /// The value of the header `Content-Type`.
     pub const fn content_type(self) -> &'static str {
         match self {
             Self::Text => "text/plain; version=0.0.4; charset=utf-8",
@@ -39,6 +40,7 @@ pub enum MetricKind {
 }
 
 impl MetricKind {
+    /// The word in a line `# TYPE`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Counter => "counter",
@@ -63,12 +65,14 @@ impl MetricKind {
 pub struct MetricFamily {
     /// The name, without the ending that depends on the kind. A unit is its last word.
     pub name: &'static str,
+    /// Its type.
     pub kind: MetricKind,
     /// The description of the family, as a sentence.
     pub help: &'static str,
 }
 
 impl MetricFamily {
+    /// A metric of this type.
     pub const fn new(kind: MetricKind, name: &'static str, help: &'static str) -> Self {
         Self { name, kind, help }
     }
@@ -93,6 +97,7 @@ pub struct MetricsPage {
 }
 
 impl MetricsPage {
+    /// An empty page.
     pub fn new(format: MetricsFormat) -> Self {
         Self { format, text: String::with_capacity(64 * 1024), family: None }
     }

@@ -1,7 +1,7 @@
 //! The network of a live member: its one UDP port, the streams on it, and the addresses of itself and of its seeds.
 
 mod address_ranking;
-pub mod advertise;
+pub(crate) mod advertise;
 pub(crate) mod agent_search;
 pub(crate) mod bind_error;
 pub(crate) mod hello_probe;
@@ -13,9 +13,9 @@ pub(crate) mod places;
 pub(crate) mod seeds;
 pub(crate) mod send_rationing;
 pub(crate) mod sent_datagrams;
-pub mod socket;
+pub(crate) mod socket;
 mod source_address;
 #[cfg(feature = "srv")]
 mod srv;
-pub mod streams;
-pub mod target;
+pub(crate) mod streams;
+pub(crate) mod target;

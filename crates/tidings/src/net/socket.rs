@@ -18,7 +18,7 @@ use socket2::{Domain, Protocol, SockRef, Type};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 
-pub use super::bind_error::BindError;
+pub(crate) use super::bind_error::BindError;
 use super::icmp::{self, DatagramError};
 use super::source_address::send_from;
 use crate::counter::AtomicCounter;
@@ -29,13 +29,13 @@ use crate::host::descriptors::NotForChildren;
 pub const QUIC_FIRST_BYTE: u8 = 0x40;
 
 /// The largest QUIC datagram that is sent or accepted, in bytes: the size that no path needs to fragment.
-pub const QUIC_DATAGRAM_BYTES_MAX: u16 = 1200;
+pub(crate) const QUIC_DATAGRAM_BYTES_MAX: u16 = 1200;
 
 /// Limit on QUIC datagrams that wait for the QUIC endpoint. More are dropped and counted, and QUIC sends them again.
 ///
 /// The queue must hold what one connection may have in flight (512 KiB, 437 datagrams), because the driver reads the
 /// socket until it is empty before the endpoint runs. The queue takes 600 KiB at most.
-pub const QUIC_QUEUE_DATAGRAMS_MAX: usize = 512;
+pub(crate) const QUIC_QUEUE_DATAGRAMS_MAX: usize = 512;
 
 /// Size of the receive buffer and of the send buffer that are requested from the kernel, in bytes. The kernel may grant
 /// less. The buffers do not count as memory of this process.
@@ -111,7 +111,7 @@ pub struct SocketStats {
 /// Only the driver reads the port: the driver waits for [`readable`](Self::readable), then calls
 /// [`receive`](Self::receive) until that returns 0. QUIC gets its packets from `receive`, through a bounded queue.
 #[derive(Debug)]
-pub struct Socket {
+pub(crate) struct Socket {
     io: NotForChildren<UdpSocket>,
     state: UdpSocketState,
     local: SocketAddr,
@@ -136,12 +136,12 @@ impl Socket {
     ///
     /// # Panics
     /// If there is no current tokio runtime, or one without I/O.
-    pub fn bind(addr: SocketAddr) -> Result<Arc<Self>, BindError> {
+    pub(crate) fn bind(addr: SocketAddr) -> Result<Arc<Self>, BindError> {
         Self::open(canonical(addr)).map_err(|cause| BindError::new(addr, cause))
     }
 
     /// The address given to [`bind`](Self::bind), with the real port in place of port 0.
-    pub fn local_addr(&self) -> SocketAddr {
+    pub(crate) fn local_addr(&self) -> SocketAddr {
         self.local
     }
 
@@ -149,7 +149,7 @@ impl Socket {
     ///
     /// # Errors
     /// When the runtime is shutting down.
-    pub async fn readable(&self) -> io::Result<()> {
+    pub(crate) async fn readable(&self) -> io::Result<()> {
         let interest =
             if cfg!(target_os = "linux") { Interest::READABLE | Interest::ERROR } else { Interest::READABLE };
         self.io.ready(interest).await.map(drop)
@@ -163,7 +163,7 @@ impl Socket {
     ///
     /// # Errors
     /// The socket can no longer be used. An error that only reports an earlier send is counted instead.
-    pub fn receive(&self, each: &mut dyn FnMut(SocketAddr, &mut [u8])) -> io::Result<usize> {
+    pub(crate) fn receive(&self, each: &mut dyn FnMut(SocketAddr, &mut [u8])) -> io::Result<usize> {
         self.receive_errors();
         let mut inbox = lock(&self.inbox);
         let mut metas = [RecvMeta::default(); RECEIVE_BUFFERS];
@@ -229,7 +229,7 @@ impl Socket {
     ///
     /// # Errors
     /// The datagram can never be sent: it is too large, or the socket has no addresses of that family.
-    pub fn send(&self, to: SocketAddr, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn send(&self, to: SocketAddr, bytes: &[u8]) -> io::Result<()> {
         #[cfg(feature = "test-cluster")]
         if self.faults.drops_datagram(to) {
             return Ok(());
@@ -285,7 +285,7 @@ impl Socket {
     }
 
     /// Returns the counters since the port was opened.
-    pub fn stats(&self) -> SocketStats {
+    pub(crate) fn stats(&self) -> SocketStats {
         self.counters.snapshot()
     }
 

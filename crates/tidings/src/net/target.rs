@@ -18,13 +18,13 @@ use tidings_core::records::Endpoint;
 use tidings_core::text_file::read_text;
 
 /// Limit on the bytes that are read from a file of targets, or from the output of a command.
-pub const TARGETS_BYTES_MAX: usize = 64 * 1024;
+pub(crate) const TARGETS_BYTES_MAX: usize = 64 * 1024;
 
 /// How long a command that prints targets may run.
-pub const EXEC_MAX: Duration = Duration::from_secs(5);
+pub(crate) const EXEC_MAX: Duration = Duration::from_secs(5);
 
 /// Limit on addresses from one target. Further ones are ignored.
-pub const TARGET_ADDRS_MAX: usize = 256;
+pub(crate) const TARGET_ADDRS_MAX: usize = 256;
 
 /// A join target: a member, or a source from which addresses of members can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -137,6 +137,7 @@ impl Builder {
     /// How the member finds the address that it advertises to the others; default [`Advertise::Auto`]. An address found
     /// among the machine's own addresses is checked again every few seconds. If it has changed, the member announces
     /// the new one.
+    #[doc(hidden)]
     pub fn advertise_as(mut self, how: Advertise) -> Self {
         self.plan.advertise = how;
         self
@@ -174,16 +175,16 @@ impl Builder {
     }
 
     /// Records every input of the member to a file, for `tidings-sim replay`. The file contains everything that members
-    /// publish about their services, but no keys. The member never waits for the file: if the disk is too slow or the
-    /// size limit is reached, the recording ends, with a warning in the log and in
-    /// [`Stats::recording`](super::Stats).
-    pub fn record(mut self, plan: RecordPlan) -> Self {
-        self.plan.record = Some(plan);
+    /// publish about their services, but no keys. The member never waits for the file: if the disk is too slow or
+    /// `bytes_max` is reached, the recording ends, with a warning in the log. An existing file is renamed
+    /// first: `.previous` is added to its name.
+    pub fn record(mut self, file: impl Into<PathBuf>, bytes_max: u64) -> Self {
+        self.plan.record = Some(RecordPlan { path: file.into(), bytes_max });
         self
     }
 
     /// How often this member sends a canary; default [`CANARY_EVERY`], never if zero. Only the reachable member with
-    /// the lowest id sends canaries. [`Stats::propagation`](super::Stats) shows how long they took to arrive.
+    /// the lowest id sends canaries. The [metrics](Registry::metrics) show how long they took to arrive.
     pub fn canary_every(mut self, every: Duration) -> Self {
         self.plan.canary_every = every;
         self
@@ -231,8 +232,8 @@ impl Builder {
     }
 
     /// Seals (encrypts and authenticates) all messages with this cluster key, and accepts only messages that are sealed
-    /// with it. If several keys are given, all are accepted and the first one seals; see also
-    /// [`keyring`](Self::keyring). Without a key or an [identity](Self::identity), only loopback can be used.
+    /// with it. If several keys are given, all are accepted and the first one seals. Without a key or an
+    /// [identity](Self::identity), only loopback can be used.
     pub fn key(mut self, key: ClusterKey) -> Self {
         self.keys.push(key);
         self
@@ -240,6 +241,7 @@ impl Builder {
 
     /// Like [`key`](Self::key), but with a whole keyring, for example a saved one. The keyring itself states which of
     /// its keys seals.
+    #[doc(hidden)]
     pub fn keyring(mut self, ring: Keyring) -> Self {
         self.plan.trust.ring = Some(ring);
         self
@@ -741,7 +743,7 @@ mod tests {
         soon(second.register(web(80))).await.unwrap().keep();
         until(&mut seen, |web| web.healthy().len() == 1).await;
         assert!(second.peer().epoch() > known, "the others knew a later start, so this one took a still later epoch");
-        let stats = second.stats().await.unwrap();
+        let stats = second.seam().member_stats().await.unwrap();
         assert_eq!((stats.node.epochs_taken, stats.seal.not_sealed), (1, 0));
         let taken = second.peer().epoch();
         soon(second.leave()).await.unwrap();

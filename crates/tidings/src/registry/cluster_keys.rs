@@ -1,8 +1,6 @@
 //! Reads and changes the keys of a running cluster.
 
-use tokio::sync::watch;
-
-use super::{ClusterKey, KeyId, Keyring, KeysError, KeysStatus, Registry};
+use super::{ClusterKey, KeyId, KeysError, KeysStatus, Registry};
 use crate::driver::DriverCommand;
 use crate::trust::rotate::KeyChange;
 use tidings_core::identity::IdentityRight;
@@ -45,12 +43,6 @@ impl Registry {
     /// As for [`add_key`](Self::add_key).
     pub async fn remove_key(&self, id: KeyId) -> Result<KeysStatus, KeysError> {
         self.request_keys(Some(KeyChange::Remove(id))).await
-    }
-
-    /// Notifies of every change of this member's keyring, so that a program can save it for a restart. The value
-    /// contains the secret keys. It is `None` if the member has no key.
-    pub fn keyring(&self) -> watch::Receiver<Option<Keyring>> {
-        self.driver().shared().keyring.subscribe()
     }
 
     pub(super) async fn request_keys(&self, change: Option<KeyChange>) -> Result<KeysStatus, KeysError> {

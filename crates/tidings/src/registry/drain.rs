@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::{AgentSeam, TagEdit};
+use super::TagEdit;
 use crate::LIFECYCLE_LOG;
 use crate::driver::{DriverCommand, DriverHandle};
+use crate::registry::seam::AgentSeam;
 use tidings_core::effect::{DeliveryResult, UnconfirmedMember, UnconfirmedReason};
 use tidings_core::records::{Key, MemberTags};
 use tidings_core::view::StopReason;
@@ -247,7 +248,7 @@ mod tests {
         assert_eq!(b.lookup("web").unwrap_err(), LookupError::Stopped(StopReason::Left));
         assert_eq!(soon(b.register(web(81))).await.unwrap_err(), RegisterError::Stopped(StopReason::Left));
         assert_eq!(soon(registration.withdraw()).await, Err(WithdrawError::Stopped(StopReason::Left)));
-        assert_eq!(soon(b.stats()).await, Err(StopReason::Left));
+        assert_eq!(soon(b.seam().member_stats()).await, Err(StopReason::Left));
         soon(b.leave()).await.expect("it has left already");
         while soon(own.changed()).await.is_ok() {}
         while soon(events.next()).await.is_some() {}

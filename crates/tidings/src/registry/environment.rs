@@ -11,13 +11,12 @@ use std::time::Duration;
 
 use super::protections::{check_protections, variable_names};
 use super::protocol::{ProtocolChoice, ProtocolLayer};
-use super::{
-    Builder, ClusterKey, JoinPolicy, JoinPolicyKind, MemberOptions, ParentMember, PemFiles, Plaintext, StartError,
-    Target,
-};
+use super::{Builder, ClusterKey, JoinPolicy, PemFiles, Plaintext, StartError, Target};
 use crate::NODE_LOG;
 use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, variable};
 use crate::host::random::salt;
+use crate::registry::options::{JoinPolicyKind, MemberOptions};
+use crate::registry::parent::ParentMember;
 use crate::trust::key_file::{read_key_file, shown_path};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::grammar::{parse_bool, parse_size, parse_socket_addr, parse_span, parse_word, split_list};
@@ -391,7 +390,7 @@ mod tests {
         assert!(conflict.to_string().contains("detect_within is 9s"), "{conflict}");
         let mut whole = Profile::Lan.tuning();
         whole.detector.probe_interval = Duration::from_secs(20);
-        assert_eq!(resolved(from_env.tuning(whole.clone())), Ok(whole.detector));
+        assert_eq!(resolved(from_env.tuning(whole.detector.clone())), Ok(whole.detector));
     }
 
     #[test]

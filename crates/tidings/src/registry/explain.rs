@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
-use super::{Explanation, MissingStory, Registry, ServiceInstance, StopReason, Story};
+use super::seam::AgentSeam;
+use super::{ServiceInstance, StopReason};
 use crate::driver::DriverCommand;
+use crate::driver::explanation::{Explanation, MissingStory};
 use tidings_core::membership::NodeId;
-use tidings_core::wire::StorySubject;
+use tidings_core::wire::{Story, StorySubject};
 
-/// # For operators: why a member or an instance gets no calls
-impl Registry {
+/// # Why a member or an instance gets no calls
+impl AgentSeam<'_> {
     /// Explains the state of a member: which member suspected it, which ones confirmed that, and when. `None` if no
     /// member has this id.
     ///
@@ -16,7 +18,7 @@ impl Registry {
     ///
     /// # Errors
     /// The member stopped.
-    pub async fn explain(&self, id: NodeId) -> Result<Option<Explanation>, StopReason> {
+    pub async fn explain(self, id: NodeId) -> Result<Option<Explanation>, StopReason> {
         let Some(mut explanation) = self.explain_locally(id).await? else { return Ok(None) };
         let Some((reporter, name)) = explanation.reporter.take() else { return Ok(Some(explanation)) };
         let reporter = self.members().iter().find(|member| member.peer.id == reporter).cloned();
@@ -38,7 +40,7 @@ impl Registry {
     ///
     /// # Errors
     /// The member stopped.
-    pub async fn explain_locally(&self, id: NodeId) -> Result<Option<Explanation>, StopReason> {
+    pub async fn explain_locally(self, id: NodeId) -> Result<Option<Explanation>, StopReason> {
         self.driver().request(|done| DriverCommand::Explain(id, done)).await
     }
 
@@ -47,7 +49,7 @@ impl Registry {
     ///
     /// # Errors
     /// The local member stopped. The inner error says why the agent did not answer.
-    pub async fn failed_checks(&self, of: &ServiceInstance) -> Result<Result<Story, MissingStory>, StopReason> {
+    pub async fn failed_checks(self, of: &ServiceInstance) -> Result<Result<Story, MissingStory>, StopReason> {
         if of.member.peer.id == self.id() {
             return Ok(Ok(self.driver().shared().stories.of_instance(of.instance.id.as_str())));
         }

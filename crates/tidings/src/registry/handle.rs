@@ -1,6 +1,5 @@
 //! The handle to a member.
 
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::future::IntoFuture;
 use std::net::SocketAddr;
@@ -17,9 +16,8 @@ use crate::driver::{DriverCommand, DriverHandle, WeakDriverHandle};
 use crate::select::ServiceClient;
 use crate::select::run::Clients;
 use crate::store::saved_view::SavedView;
-use tidings_core::detector::Rtt;
 use tidings_core::effect::InputError;
-use tidings_core::membership::{LastHeard, NodeId, Peer};
+use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::Agreement;
 use tidings_core::records::{Instance, InstanceError};
 use tidings_core::view::scope::LookupScope;
@@ -457,11 +455,6 @@ impl Registry {
         self.driver.shared().saved.clone()
     }
 
-    /// A handle that does not keep the member running.
-    pub fn downgrade(&self) -> WeakRegistry {
-        WeakRegistry { driver: self.driver.downgrade() }
-    }
-
     /// Joins through these addresses, in addition to the configured join targets, until the member stops. An address
     /// without a known member is tried about once a second, so a member that starts at that address is found soon.
     /// Members of another cluster are refused as usual. At most 256 addresses are kept; if there are more, some are
@@ -499,28 +492,7 @@ impl Registry {
     /// # Errors
     /// The member stopped.
     pub async fn stats(&self) -> Result<Stats, StopReason> {
-        self.driver.request(DriverCommand::Stats).await
-    }
-
-    /// The round-trip times to the members that this one has probed, as used for its probe timeouts. In a large cluster
-    /// a member probes only some of the others, so not all times are known.
-    ///
-    /// # Errors
-    /// The member stopped.
-    pub async fn rtts(&self) -> Result<BTreeMap<NodeId, Rtt>, StopReason> {
-        self.driver.request(DriverCommand::Rtts).await
-    }
-
-    /// The stall figure of a member, also of this one: how long it has stalled recently, by its own measurement.
-    /// `None` if this member knows of none: it is usually told only those of the next 32 members on the ring. A new
-    /// figure shows here within seconds, and causes no event.
-    pub fn stall_figure(&self, member: NodeId) -> Option<Duration> {
-        self.driver.shared().stall_figures.load().get(&member).copied()
-    }
-
-    /// How long ago the member that this evidence belongs to was last heard from; `None` if never.
-    pub fn age(&self, evidence: &LastHeard) -> Option<Duration> {
-        evidence.last().map(|at| self.driver.shared().clock.now().since(at))
+        self.seam().member_stats().await.map(Stats)
     }
 
     /// Whether a process without a key can join through this member: either this member has no key and other machines
@@ -542,7 +514,7 @@ impl Registry {
 
 /// A handle that does not keep the member running.
 pub struct WeakRegistry {
-    driver: WeakDriverHandle,
+    pub(super) driver: WeakDriverHandle,
 }
 
 impl WeakRegistry {
@@ -602,7 +574,7 @@ mod tests {
         assert!(matches!(b.lookup("web"), Err(LookupError::UnknownService { .. })));
         let names: Vec<_> = b.members().iter().map(|m| m.name.to_string()).collect();
         assert_eq!(names, ["a", "b"]);
-        let age = b.members().iter().find(|m| m.peer.id == a.id()).and_then(|m| b.age(&m.last_heard));
+        let age = b.members().iter().find(|m| m.peer.id == a.id()).and_then(|m| b.seam().age(&m.last_heard));
         assert!(age.expect("b has heard a") < PATIENCE);
     }
 
@@ -647,7 +619,7 @@ mod tests {
         let a = member("a", &[]).await;
         let panics = a.seam().panics().clone();
         assert_eq!(soon(panics.clone().contained("serves a test", async { panic!("alone") })).await, None::<()>);
-        assert_eq!(soon(a.stats()).await.unwrap().driver.task_panics, 1);
+        assert_eq!(soon(a.seam().member_stats()).await.unwrap().driver.task_panics, 1);
         tokio::spawn(panics.fatal("is needed", async { panic!("as a test asked for") }));
         let reason = soon(a.stopped()).await;
         assert_eq!(reason.to_string(), "bug: the task that is needed panicked: as a test asked for");
@@ -660,10 +632,11 @@ mod tests {
         let start = |name| Registry::builder(cluster(), name).canary_every(every);
         let a = soon(start("a").start()).await.unwrap();
         let b = soon(start("b").join([a.local_addr().to_string()]).start()).await.unwrap();
-        let came = async |of: &Registry| of.stats().await.unwrap().propagation.counts().iter().sum::<u64>();
+        let came =
+            async |of: &Registry| of.seam().member_stats().await.unwrap().propagation.counts().iter().sum::<u64>();
         // One of the two members sends canaries, and the other one receives them.
         eventually("a canary has come", async || came(&a).await + came(&b).await > 0).await;
-        let made = async |of: &Registry| of.stats().await.unwrap().node.canaries_sent;
+        let made = async |of: &Registry| of.seam().member_stats().await.unwrap().node.canaries_sent;
         let (of_a, of_b) = (made(&a).await, made(&b).await);
         assert!((of_a == 0) != (of_b == 0), "{of_a} {of_b}: only the lowest id sends them");
         let never = Registry::builder(cluster(), "c").canary_every(Duration::ZERO);

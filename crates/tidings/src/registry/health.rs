@@ -179,6 +179,7 @@ impl Builder {
     ///
     /// The member's thread calls `give` about twice a second, so it must not block. Pass the probe to the loop, for
     /// example through a channel, and [answer](LoopProbe::answer) it there.
+    #[doc(hidden)]
     pub fn watch_event_loop(mut self, give: impl Fn(LoopProbe) + Send + Sync + 'static) -> Self {
         self.plan.watched = Some(WatchedLoop::new(give));
         self.watchdog(true)
@@ -254,7 +255,7 @@ mod tests {
     /// Speaks for the watchdog, and waits until the driver has acted.
     async fn tell(member: &Registry, progress: RuntimeProgress) {
         member.driver().send(DriverCommand::Runtime(progress)).unwrap();
-        soon(member.stats()).await.unwrap();
+        soon(member.seam().member_stats()).await.unwrap();
     }
 
     #[tokio::test]
@@ -267,11 +268,14 @@ mod tests {
         for bad in [FAIL, HANG, PANIC] {
             mode.store(bad, Ordering::Relaxed);
             shows(&b, 80, Critical, false).await;
-            assert_eq!((&web.instance().status, a.stats().await.unwrap().driver.checks_failing), (&Warning, 1));
+            assert_eq!(
+                (&web.instance().status, a.seam().member_stats().await.unwrap().driver.checks_failing),
+                (&Warning, 1)
+            );
             mode.store(PASS, Ordering::Relaxed);
             shows(&b, 80, Warning, false).await;
         }
-        let counted = a.stats().await.unwrap().driver;
+        let counted = a.seam().member_stats().await.unwrap().driver;
         assert!(counted.checks_failed >= 3 && counted.checks_passed >= 3 && counted.task_panics == 0, "{counted:?}");
     }
 
@@ -281,7 +285,7 @@ mod tests {
         let web = soon(a.register(web(80).with_status(Starting))).await.unwrap();
         let (check, mode) = steered(FAIL);
         web.set_check(check).unwrap();
-        eventually("it has failed", async || a.stats().await.unwrap().driver.checks_failing == 1).await;
+        eventually("it has failed", async || a.seam().member_stats().await.unwrap().driver.checks_failing == 1).await;
         assert_eq!(shown(&a, 80), Some((Starting, false)));
         mode.store(PASS, Ordering::Relaxed);
         shows(&a, 80, Passing, false).await;
@@ -343,10 +347,10 @@ mod tests {
         shows(&a, 81, Critical, true).await;
         let only = a.scoped(crate::registry::LookupScope::new().group("only")).lookup("web");
         assert!(only.is_ok(), "neither the watchdog nor the check that waits for the runtime takes it away");
-        assert_eq!(b.stats().await.unwrap().driver.runtime_stalled, 1);
+        assert_eq!(b.seam().member_stats().await.unwrap().driver.runtime_stalled, 1);
         drop(release);
         shows(&a, 81, Passing, false).await;
-        let counted = b.stats().await.unwrap().driver;
+        let counted = b.seam().member_stats().await.unwrap().driver;
         assert_eq!((counted.runtime_stalled, counted.runtime_stalls, counted.runtime_recoveries), (0, 1, 1));
         drop(b);
         assert_eq!(program.join().unwrap(), StopReason::Dropped, "the watchdog does not keep it running");

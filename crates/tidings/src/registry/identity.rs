@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{AgentSeam, Builder, Registry, Status};
+use super::{Builder, Registry, Status};
 use crate::driver::DriverCommand;
 use crate::identity::{ApplyRulesError, IdentityMode, IdentityState, MemberIdentity};
+use crate::registry::seam::AgentSeam;
 use tidings_core::identity::{Certified, Forbidden, IdentityRight, InstancePolicy, SignedRules};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;

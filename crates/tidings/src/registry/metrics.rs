@@ -32,7 +32,7 @@ impl Registry {
     /// # Errors
     /// The member stopped.
     pub async fn metrics(&self) -> Result<String, StopReason> {
-        let stats = self.stats().await?;
+        let stats = self.seam().member_stats().await?;
         let mut page = MetricsPage::new(MetricsFormat::Text);
         write_member(&mut page, self, &self.driver().shared().cluster, &stats, AddedSeries::default());
         Ok(page.finish())

@@ -5,8 +5,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, RECORDING_BYTES_MAX, RecordPlan};
+use super::{ALONE_AFTER, Builder, JOIN_WAIT, JoinPolicy};
 use crate::identity::IdentityMode;
+use crate::net::advertise::Advertise;
+use crate::store::recorder::RECORDING_BYTES_MAX;
 use tidings_core::records::MemberTags;
 
 /// The values of the `TIDINGS_` variables of the same names, or of their flags. `None` keeps the builder's default.
@@ -67,7 +69,7 @@ impl MemberOptions {
             .with(self.canary_every, Builder::canary_every)
             .with(self.neighbour_connections, Builder::neighbour_connections)
             .with(self.remote_changes, Builder::remote_changes)
-            .with(self.record.map(|path| RecordPlan { path, bytes_max }), Builder::record)
+            .with(self.record, |builder, file| builder.record(file, bytes_max))
     }
 
     /// A timeout without a policy requires the join. `None` if neither is set.

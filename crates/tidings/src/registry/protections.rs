@@ -40,7 +40,7 @@ const GUESSES: [(&str, &str); 4] = [
 const LONG_NAME_BYTES: usize = 8;
 
 /// The names of variables, each with whether it has a value.
-pub type VariableNames = BTreeMap<String, bool>;
+pub(crate) type VariableNames = BTreeMap<String, bool>;
 
 /// The variables of this process.
 pub fn variable_names() -> VariableNames {

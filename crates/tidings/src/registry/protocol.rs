@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Builder, Profile, SettingError, Tuning};
-use tidings_core::settings::{self, SETTINGS, SettingValue};
+use super::{Builder, Profile};
+use tidings_core::node::Tuning;
+use tidings_core::settings::{self, SETTINGS, SettingError, SettingValue};
 
 /// The protocol settings. They are those of the agent, and the order of the calls does not matter: single settings win
 /// over [`detect_within`](Self::detect_within), which wins over the [`profile`](Self::profile). All members of a
@@ -75,7 +76,15 @@ impl Builder {
     /// Gives every single setting at once, so the profile and `detect_within` change none of them. It also replaces the
     /// protocol settings of [`from_env`](Self::from_env). Methods such as [`probe_timeout`](Self::probe_timeout) win
     /// over it.
-    pub fn tuning(mut self, tuning: Tuning) -> Self {
+    pub fn tuning(self, tuning: super::Tuning) -> Self {
+        let mut whole = Tuning::default();
+        whole.detector = tuning;
+        self.core_tuning(whole)
+    }
+
+    /// The same with the fields that are no settings.
+    #[doc(hidden)]
+    pub fn core_tuning(mut self, tuning: Tuning) -> Self {
         self.protocol.whole = Some(tuning);
         self.protocol.environment = ProtocolLayer::default();
         self
@@ -179,8 +188,11 @@ mod tests {
         whole.forget_faster = 2;
         let mut expected = whole.clone();
         expected.detector.probe_timeout = ms(600);
-        assert_eq!(resolved(builder().probe_timeout(ms(600)).tuning(whole.clone()).profile(Profile::Wan)), expected);
-        assert_eq!(resolved(builder().profile(Profile::Wan).tuning(whole).probe_timeout(ms(600))), expected);
+        assert_eq!(
+            resolved(builder().probe_timeout(ms(600)).tuning(whole.detector.clone()).profile(Profile::Wan)),
+            expected
+        );
+        assert_eq!(resolved(builder().profile(Profile::Wan).tuning(whole.detector).probe_timeout(ms(600))), expected);
     }
 
     #[tokio::test]
@@ -196,7 +208,7 @@ mod tests {
                 "detect_within must be",
             ),
             (builder().detect_within(ms(1_000)).probe_interval(ms(5_000)), "but detect_within is 1s"),
-            (builder().tuning(Profile::Wan.tuning()).detect_within(ms(1_800)), "detect_within"),
+            (builder().tuning(Profile::Wan.tuning().detector).detect_within(ms(1_800)), "detect_within"),
         ] {
             let error = soon(builder.start()).await.expect_err(expected);
             assert!(matches!(error, StartError::Tuning(_)) && error.to_string().contains(expected), "{error}");
@@ -206,7 +218,7 @@ mod tests {
     #[tokio::test]
     async fn a_member_runs_with_the_settings() {
         let slow = soon(builder().probe_interval(ms(20_000)).start()).await.expect("it starts");
-        let worst_ms = soon(slow.stats()).await.expect("it runs").health.estimated_detect_ms_worst;
+        let worst_ms = soon(slow.seam().member_stats()).await.expect("it runs").health.estimated_detect_ms_worst;
         assert!(worst_ms > 20_000, "{worst_ms}");
     }
 }

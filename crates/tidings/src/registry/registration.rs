@@ -234,7 +234,7 @@ mod tests {
         let first = soon(a.register(web(80))).await.unwrap();
         let error = soon(a.register(web(80))).await.unwrap_err();
         assert_eq!(error, RegisterError::IdInUse { id: first.id().clone() });
-        soon(a.stats()).await.unwrap();
+        soon(a.seam().member_stats()).await.unwrap();
         assert_eq!(a.lookup("web").unwrap().healthy().len(), 1);
     }
 

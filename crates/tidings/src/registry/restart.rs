@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{AgentSeam, CONFIRM_WAIT_MAX};
+use super::CONFIRM_WAIT_MAX;
 use crate::driver::DriverCommand;
+use crate::registry::seam::AgentSeam;
 use tidings_core::effect::DeliveryResult;
 use tidings_core::records::{Key, RestartPhase};
 use tidings_core::view::StopReason;

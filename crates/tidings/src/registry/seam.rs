@@ -3,20 +3,26 @@
 //! It is no part of that API, and any release may change it. Its methods for writes, drains, restarts, identities
 //! and operators' requests are beside the code that they use.
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::broadcast;
+use tokio::sync::{broadcast, watch};
 
-use super::{DrainedInstance, RegisterError, Registration, Registry, StopReason, Story, drain};
+use super::handle::WeakRegistry;
+use super::{DrainedInstance, RegisterError, Registration, Registry, StopReason, drain};
 use crate::driver::name_counters::ServiceCounters;
+use crate::driver::stats::MemberStats;
 use crate::driver::{DriverCommand, LoopPulse, MeasureRequest, Measured, MemberClock, MemberTroubles};
 use crate::host::panics::Panics;
 use crate::trust::expiry::CertificateEnd;
+use crate::trust::keys::Keyring;
+use tidings_core::detector::Rtt;
 use tidings_core::effect::{Input, InputError};
-use tidings_core::membership::NodeId;
+use tidings_core::membership::{LastHeard, NodeId};
 use tidings_core::records::{Instance, Key};
+use tidings_core::wire::Story;
 
 /// A member as its agent sees it.
 #[derive(Clone, Copy, Debug)]
@@ -84,6 +90,40 @@ impl<'a> AgentSeam<'a> {
         self.driver().shared().had_members
     }
 
+    /// All counters, by their parts.
+    pub async fn member_stats(self) -> Result<MemberStats, StopReason> {
+        self.driver().request(DriverCommand::Stats).await
+    }
+
+    /// A handle that does not keep the member running.
+    pub fn downgrade(self) -> WeakRegistry {
+        WeakRegistry { driver: self.driver().downgrade() }
+    }
+
+    /// The round-trip times to the members that this one has probed, as used for its probe timeouts. In a large cluster
+    /// a member probes only some of the others, so not all times are known.
+    pub async fn rtts(self) -> Result<BTreeMap<NodeId, Rtt>, StopReason> {
+        self.driver().request(DriverCommand::Rtts).await
+    }
+
+    /// The stall figure of a member, also of this one: how long it has stalled recently, by its own measurement.
+    /// `None` if this member knows of none: it is usually told only those of the next 32 members on the ring. A new
+    /// figure shows here within seconds, and causes no event.
+    pub fn stall_figure(self, member: NodeId) -> Option<Duration> {
+        self.driver().shared().stall_figures.load().get(&member).copied()
+    }
+
+    /// How long ago the member that this evidence belongs to was last heard from; `None` if never.
+    pub fn age(self, evidence: &LastHeard) -> Option<Duration> {
+        evidence.last().map(|at| self.driver().shared().clock.now().since(at))
+    }
+
+    /// Notifies of every change of this member's keyring, so that a program can save it for a restart. The value
+    /// contains the secret keys. It is `None` if the member has no key.
+    pub fn keyring(self) -> watch::Receiver<Option<Keyring>> {
+        self.driver().shared().keyring.subscribe()
+    }
+
     /// When the member's certificate expires; `None` unless it is from files.
     pub fn certificate_end(self) -> Option<CertificateEnd> {
         self.driver().shared().certificate_end
@@ -103,7 +143,7 @@ impl AgentSeam<'_> {
         drain::wait_until_confirmed(self.driver(), id, timeout).await
     }
 
-    /// Sets what [`Registry::failed_checks`] returns for the agent's instances. The function runs on the member's
+    /// Sets what [`failed_checks`](Self::failed_checks) returns for the agent's instances. The function runs on the member's
     /// thread, and must not wait.
     pub fn tell_failed_checks(self, tell: impl Fn(&str) -> Story + Send + Sync + 'static) {
         self.driver().shared().stories.of_instances.get_or_init(|| Box::new(tell));

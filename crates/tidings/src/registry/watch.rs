@@ -110,7 +110,7 @@ impl EventStream {
     pub async fn next(&mut self) -> Option<Result<Event, Lagged>> {
         loop {
             match self.next_report().await? {
-                Ok(report) if !report.is_event() => {}
+                Ok(report) if !is_for_program(&report) => {}
                 next => return Some(next.map(Report::into_event)),
             }
         }
@@ -129,7 +129,7 @@ impl EventStream {
     /// Returns the next event if it has arrived already, and `None` otherwise. Does not wait.
     pub fn try_next(&mut self) -> Option<Result<Event, Lagged>> {
         let next =
-            std::iter::from_fn(|| self.try_next_report()).find(|next| next.as_ref().map_or(true, Report::is_event));
+            std::iter::from_fn(|| self.try_next_report()).find(|next| next.as_ref().map_or(true, is_for_program));
         Some(next?.map(Report::into_event))
     }
 
@@ -142,6 +142,11 @@ impl EventStream {
             Err(broadcast::error::TryRecvError::Empty | broadcast::error::TryRecvError::Closed) => None,
         }
     }
+}
+
+/// A program gets the answers to its requests from their futures, and not as events.
+fn is_for_program(report: &Report) -> bool {
+    report.is_event() && !matches!(report, Report::Event(Event::Forgetting { .. } | Event::Drained { .. }))
 }
 
 /// The number of events that were lost because their reader was too slow.

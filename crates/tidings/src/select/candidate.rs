@@ -127,7 +127,7 @@ impl Candidate {
 
     /// Counts one more call as pending until the returned value is dropped. Use it for a response body that is still
     /// streamed after the call has ended.
-    pub fn in_flight(&self) -> InFlight {
+    pub(crate) fn in_flight(&self) -> InFlight {
         self.call_stats.begin_stream();
         InFlight(Arc::clone(&self.call_stats))
     }

@@ -1,7 +1,6 @@
 //! Sources of instances that a picker can read: gossip, a fixed list, or memory.
 
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -37,59 +36,9 @@ pub trait Discovery {
     fn reader(&self) -> ViewReader;
 }
 
-/// Registers instances, in gossip or in memory. A program that accepts any `Registrar` can be tested without a network.
-///
-/// ```
-/// # use std::net::SocketAddr;
-/// use tidings::Instance;
-/// use tidings::select::discovery::{Discovery, InMemory, Registrar};
-///
-/// async fn serve<R: Registrar>(
-///     registrar: &R,
-///     address: SocketAddr,
-/// ) -> Result<R::Registration, Box<dyn std::error::Error>> {
-///     Ok(registrar.register_instance(Instance::new("payments", address)?).await?)
-/// }
-///
-/// # tokio::runtime::Builder::new_current_thread().build()?.block_on(async {
-/// let memory = InMemory::new();
-/// let registration = serve(&memory, "127.0.0.1:8080".parse()?).await?;
-/// assert!(memory.reader().lookup("payments").is_ok());
-/// drop(registration);
-/// assert!(memory.reader().lookup("payments").is_err());
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// # })?;
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
-pub trait Registrar: Discovery {
-    /// A value that keeps the instance registered. Dropping the value withdraws the instance.
-    type Registration: Send + 'static;
-
-    /// Why an instance could not be registered.
-    type Error: std::error::Error + Send + Sync + 'static;
-
-    /// Registers an instance, until the returned value is dropped. An empty id becomes [`Instance::default_id`].
-    ///
-    /// # Errors
-    /// Why the instance was refused. Nothing is registered then.
-    fn register_instance(
-        &self,
-        instance: Instance,
-    ) -> impl Future<Output = Result<Self::Registration, Self::Error>> + Send;
-}
-
 impl Discovery for crate::registry::Registry {
     fn reader(&self) -> ViewReader {
         Self::reader(self)
-    }
-}
-
-impl Registrar for crate::registry::Registry {
-    type Registration = crate::registry::Registration;
-    type Error = crate::registry::RegisterError;
-
-    async fn register_instance(&self, instance: Instance) -> Result<Self::Registration, Self::Error> {
-        self.register(instance).await
     }
 }
 
@@ -138,37 +87,6 @@ impl Discovery for Static {
 #[derive(Clone, Debug)]
 pub struct InMemory {
     inside: Arc<Mutex<InMemoryState>>,
-}
-
-/// An instance that is registered in memory. Dropping this value withdraws the instance.
-#[derive(Debug)]
-#[must_use = "dropping it withdraws the instance"]
-pub struct InMemoryRegistration {
-    memory: InMemory,
-    id: Key,
-}
-
-impl InMemoryRegistration {
-    /// The instance's id.
-    pub fn id(&self) -> &Key {
-        &self.id
-    }
-}
-
-impl Drop for InMemoryRegistration {
-    fn drop(&mut self) {
-        self.memory.withdraw(&self.id);
-    }
-}
-
-impl Registrar for InMemory {
-    type Registration = InMemoryRegistration;
-    type Error = InstanceError;
-
-    async fn register_instance(&self, instance: Instance) -> Result<InMemoryRegistration, InstanceError> {
-        let id = self.register(instance)?;
-        Ok(InMemoryRegistration { memory: self.clone(), id })
-    }
 }
 
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tidings_core::view::ViewReader;
+use tidings_core::view::{ViewControl, ViewReader};
 
 use super::candidate::{CallStats, Candidate, LATENCY_DECAY_NANOS};
 use super::hang::{COMPARE_EVERY, Unanswered};
@@ -350,7 +350,7 @@ impl Ejector {
 
     /// Counts a further try of a call for the metrics.
     pub(super) fn count_retry(&self, kind: &'static str) {
-        self.view.call_counters().retries.count(&self.service, kind);
+        ViewControl(&self.view).call_counters().retries.count(&self.service, kind);
     }
 
     pub(super) fn stats(&self) -> EjectionStats {
@@ -466,7 +466,7 @@ impl Ejector {
         vitals.interval_counts.fetch_add(1, Relaxed);
         if outcome == Outcome::Refused {
             vitals.record_failure(now);
-            self.view.doubt(candidate.offered().member.peer.id);
+            ViewControl(&self.view).doubt(candidate.offered().member.peer.id);
             self.eject(vitals, Cause::Refused, started, now);
         } else {
             self.count_failure(vitals, started, now);
@@ -551,7 +551,7 @@ impl Ejector {
         vitals.probe_at.store((now + span).as_nanos().max(1), Relaxed);
         vitals.probe_began_at.store(0, Relaxed);
         self.counters.ejected[cause as usize].fetch_add(1, Relaxed);
-        self.view.call_counters().ejections.count(&self.service, cause.label());
+        ViewControl(&self.view).call_counters().ejections.count(&self.service, cause.label());
         self.count(&watched);
     }
 
@@ -600,7 +600,7 @@ impl Ejector {
     /// Sets the candidates whose ejections are counted and whose success rates are compared.
     pub(super) fn replace_candidates(&self, candidates: &[Arc<Candidate>]) {
         let causes = [Cause::Failures, Cause::Refused, Cause::SuccessRate];
-        self.view.call_counters().ejections.prepare(&self.service, causes.map(Cause::label));
+        ViewControl(&self.view).call_counters().ejections.prepare(&self.service, causes.map(Cause::label));
         let mut watched = self.watched();
         *watched = candidates.iter().map(|candidate| Arc::clone(&candidate.call_stats)).collect();
         self.count(&watched);

@@ -4,8 +4,6 @@
 //! A call is tried again only if that does no harm: it may be made twice, or the instance certainly did nothing. Tries
 //! never continue past the deadline, and they need a retry budget. The budget is needed because, when a whole service
 //! fails, three tries for each call can keep it from recovering.
-//!
-//! This module only decides. The module [`run`](super::run) makes the calls.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
@@ -155,7 +153,7 @@ impl Failover {
     }
 
     /// Begins a call, and adds its deposit to the retry budget.
-    pub fn begin(&self, call: Call, budget: &Budget, now: Time) -> Tries {
+    pub(crate) fn begin(&self, call: Call, budget: &Budget, now: Time) -> Tries {
         budget.deposit(now);
         let failover = Self { deadline: call.deadline().or(self.deadline), ..*self };
         Tries { failover, call, began: now, made: 0, was_never_received: true, waits: 0 }
@@ -164,7 +162,7 @@ impl Failover {
 
 /// The state of one call between its tries.
 #[derive(Clone, Debug)]
-pub struct Tries {
+pub(crate) struct Tries {
     failover: Failover,
     call: Call,
     began: Time,
@@ -177,7 +175,7 @@ pub struct Tries {
 
 /// What to do after a try failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum RetryDecision {
+pub(crate) enum RetryDecision {
     /// Wait this long, then try another instance.
     TryAfter(Duration),
     /// Return the error to the caller.
@@ -206,23 +204,23 @@ const READY_WAIT_MAX: Duration = Duration::from_millis(250);
 
 impl Tries {
     /// The call, which knows which instances were tried. Pass it to [`Picker::pick_for`](super::Picker::pick_for).
-    pub fn call(&self) -> &Call {
+    pub(crate) fn call(&self) -> &Call {
         &self.call
     }
 
     /// How many tries were made.
-    pub fn made(&self) -> usize {
+    pub(crate) fn made(&self) -> usize {
         self.made
     }
 
     /// Notes that the instance with this token is being tried.
-    pub fn trying(&mut self, token: u64) {
+    pub(crate) fn trying(&mut self, token: u64) {
         self.call.note_tried(token);
         self.made += 1;
     }
 
     /// Decides what to do after a try failed with this outcome. `random` is 64 random bits.
-    pub fn next(&mut self, outcome: Outcome, budget: &Budget, now: Time, random: u64) -> RetryDecision {
+    pub(crate) fn next(&mut self, outcome: Outcome, budget: &Budget, now: Time, random: u64) -> RetryDecision {
         self.was_never_received &= outcome == Outcome::Refused;
         if !self.call.is_idempotent() && !outcome.did_nothing() {
             return RetryDecision::GiveUp(GiveUp::NotRepeatable);
@@ -249,7 +247,7 @@ impl Tries {
 
     /// How long to wait before looking for an instance again, after there was none; `None` if the call fails now. After
     /// the wait, the call may also try the same instances again.
-    pub fn wait_ready(&mut self, now: Time, random: u64) -> Option<Duration> {
+    pub(crate) fn wait_ready(&mut self, now: Time, random: u64) -> Option<Duration> {
         let left = self.time_left(now).filter(|_| self.may_wait())?;
         Some(self.until_ready(random)).filter(|wait| *wait < left)
     }
@@ -266,13 +264,13 @@ impl Tries {
 
     /// Whether to send the call to a second instance now, after [`Failover::hedge_after`] has passed without an answer.
     /// If so, this takes one try from the retry budget.
-    pub fn may_hedge(&self, budget: &Budget, now: Time) -> bool {
+    pub(crate) fn may_hedge(&self, budget: &Budget, now: Time) -> bool {
         self.hedge_after().is_some() && self.time_left(now) != Some(Duration::ZERO) && budget.withdraw(now)
     }
 
     /// How long to wait for an answer before [`may_hedge`](Self::may_hedge) is called; `None` if the call cannot be
     /// hedged.
-    pub fn hedge_after(&self) -> Option<Duration> {
+    pub(crate) fn hedge_after(&self) -> Option<Duration> {
         self.failover.hedge_after.filter(|_| self.may_repeat())
     }
 
@@ -283,7 +281,7 @@ impl Tries {
 
     /// Maximum time for a try that begins now: its own limit, or the time until the deadline if that is less. `None`
     /// means no limit.
-    pub fn try_for(&self, now: Time) -> Option<Duration> {
+    pub(crate) fn try_for(&self, now: Time) -> Option<Duration> {
         match (self.failover.per_try, self.time_left(now)) {
             (Some(per_try), Some(left)) => Some(per_try.min(left)),
             (per_try, left) => per_try.or(left),

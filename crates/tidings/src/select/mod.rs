@@ -20,7 +20,7 @@
 
 mod adjust;
 pub mod balance;
-mod call;
+pub(crate) mod call;
 mod candidate;
 mod candidate_set;
 pub mod chain;
@@ -42,12 +42,12 @@ mod hang;
 mod hash;
 #[cfg(feature = "http")]
 pub mod http;
-pub mod http_rules;
+pub(crate) mod http_rules;
 #[cfg(feature = "tower")]
 pub mod layers;
 mod moving;
 pub mod names;
-mod outcome;
+pub(crate) mod outcome;
 mod pick;
 mod pick_counter;
 mod picker;
@@ -58,24 +58,23 @@ mod ready;
 mod request_body;
 #[cfg(feature = "reqwest")]
 pub mod reqwest;
-pub mod run;
-mod selector;
+pub(crate) mod run;
+pub(crate) mod selector;
 pub mod shard;
 #[cfg(test)]
 mod tests;
 
+#[doc(no_inline)]
 pub use self::balance::{Balancer, BalancerContext, SlowStart, Subset};
-pub use self::call::Call;
-pub use self::candidate::{Candidate, InFlight, InstanceRef};
-pub use self::clock::Clock;
+pub use self::candidate::{Candidate, InstanceRef};
 pub use self::eject::{Cause, Ejection, EjectionError, EjectionStats, SuccessRate};
 pub use self::error::{ExcludedInstances, ExclusionReason, PickError};
+#[doc(no_inline)]
 pub use self::filter::Filter;
-#[cfg(feature = "tower")]
-pub use self::guarded_body::GuardedBody;
 pub use self::hash::key_hash;
-pub use self::outcome::Outcome;
 pub use self::pick::Pick;
 pub use self::picker::{InstancePicker, Picker};
-pub use self::run::{CallError, Failure, ServiceClient};
-pub use self::selector::{Locality, Mismatch, Selection, Selector, zone_of};
+pub use self::run::NoRetryReason;
+pub use self::selector::{Mismatch, zone_of};
+#[doc(no_inline)]
+pub use crate::{Call, CallError, Failure, Outcome, Selector, ServiceClient};

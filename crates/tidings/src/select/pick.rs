@@ -99,6 +99,7 @@ impl Pick {
     }
 
     /// Reports how the call ended, and when: `now` is from the same clock as the time of the pick.
+    #[doc(hidden)]
     pub fn finish_at(mut self, outcome: Outcome, now: Time) {
         self.is_finished = true;
         self.candidate.ejector.record_outcome(&self.candidate, outcome, self.started, now);
@@ -106,7 +107,8 @@ impl Pick {
 
     /// Reports that the caller gave up at the time `now`, which is from the same clock as the time of the pick. Only a
     /// pick from [`Picker::pick_at`](super::Picker::pick_at) needs this: if it is dropped, its wait is unknown.
-    pub fn cancel_at(mut self, now: Time) {
+    #[cfg(test)]
+    pub(super) fn cancel_at(mut self, now: Time) {
         self.source = TimeSource::Caller;
         self.record_wait(now);
     }

@@ -21,7 +21,7 @@ use super::pick::{Pick, TimeSource};
 use super::pick_counter::{KnownInstance, KnownInstances, PickCounter, PickedInstances};
 use super::selector::Selector;
 use tidings_core::time::Time;
-use tidings_core::view::{Service, ServiceInstance, Status, ViewReader};
+use tidings_core::view::{Service, ServiceInstance, Status, ViewControl, ViewReader};
 
 /// How often a pick chooses a candidate at most, if other threads keep taking the probes of the chosen ones.
 const CHOICES_MAX: usize = 4;
@@ -222,6 +222,7 @@ impl Picker {
     }
 
     /// The clock that measures when picks begin and end.
+    #[doc(hidden)]
     pub fn clock(&self) -> Clock {
         self.clock
     }
@@ -248,6 +249,7 @@ impl Picker {
     /// # Errors
     /// See [`PickError`]: there is no instance to call. The first try of a call never fails because of ejections: if
     /// all instances are ejected, one of them gets the call.
+    #[doc(hidden)]
     pub fn pick_at(&self, call: &Call, now: Time) -> Result<Pick, PickError> {
         self.choose(call, now, TimeSource::Caller)
     }
@@ -350,7 +352,7 @@ impl Picker {
         // first, and then the known instances of each chooser. In the other order, two threads could wait for each
         // other for ever.
         if self.pick_counter.set_algorithm(self.candidate_set.load().balancer()) {
-            self.reader.register_chooser(&self.pick_counter);
+            ViewControl(&self.reader).register_chooser(&self.pick_counter);
         }
         let Some(mut book) = self.lock_instances_unless_busy() else { return Ok(self.candidate_set.load()) };
         let set = self.candidate_set.load();
@@ -447,6 +449,6 @@ impl Picker {
 
 impl Drop for Picker {
     fn drop(&mut self) {
-        self.reader.retire_chooser(&self.pick_counter);
+        ViewControl(&self.reader).retire_chooser(&self.pick_counter);
     }
 }

@@ -373,6 +373,7 @@ impl Selector {
     }
 
     /// Finds the instances of the service to choose from. The selection is empty if there is none.
+    #[doc(hidden)]
     pub fn select(&self, service: &Service) -> Selection {
         let of = |is_of_group: &dyn Fn(Option<&str>) -> bool| -> Vec<&ServiceInstance> {
             let wanted = |o: &&ServiceInstance| {

@@ -18,10 +18,10 @@ pub use tidings_core::journal::DataDirError;
 use tidings_core::membership::{EPOCH_MAX, Epoch, NodeId};
 
 /// Limit on members whose addresses are saved. If there are more, only the first ones are saved.
-pub const PEERS_MAX: usize = 4_096;
+pub(crate) const PEERS_MAX: usize = 4_096;
 
 /// Size limit of the file with the member's own state, in bytes. [`PEERS_MAX`] members take a fifth of it.
-pub const MEMBER_BYTES_MAX: u64 = 4 * 1024 * 1024;
+pub(crate) const MEMBER_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 const MEMBER: StateFile = StateFile { name: "member.jsonl", bytes_max: MEMBER_BYTES_MAX };
 const LOCK: &str = "lock";
@@ -218,7 +218,6 @@ pub(super) fn last_address(dir: &Path) -> Option<std::net::IpAddr> {
 }
 
 /// Creates the directory and its missing parents. Only the owner can use them.
-#[doc(hidden)]
 pub fn make_private(path: &Path) -> io::Result<()> {
     let mut builder = fs::DirBuilder::new();
     #[cfg(unix)]
@@ -228,7 +227,6 @@ pub fn make_private(path: &Path) -> io::Result<()> {
 
 /// The lock of a data directory.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct DirLock(NotForChildren<File>);
 
 impl Drop for DirLock {
@@ -239,7 +237,6 @@ impl Drop for DirLock {
 }
 
 /// Locks a data directory, or fails if another process has it.
-#[doc(hidden)]
 pub fn lock(dir: &Path) -> Result<DirLock, DataDirError> {
     let path = dir.join(LOCK);
     // Any user that can read the lock file can lock it, and so prevent this member from starting.
@@ -256,7 +253,6 @@ pub fn lock(dir: &Path) -> Result<DirLock, DataDirError> {
 }
 
 /// Whether the bytes are a complete file of a member's own state that this version can read. For fuzzing.
-#[doc(hidden)]
 pub fn reads(bytes: &[u8]) -> bool {
     reads_whole::<MemberFileEntry>(bytes)
 }

@@ -1,17 +1,16 @@
 //! What a member writes to its disk: the data directory with its files, and recordings.
 
 pub(crate) mod copy_check;
-pub mod data_dir;
+pub(crate) mod data_dir;
 pub(crate) mod disk_watch;
-pub mod journal;
+pub(crate) mod journal;
 mod json_files;
-pub mod recorder;
-#[doc(hidden)]
-pub mod saved_cluster;
-pub mod saved_keyring;
+pub(crate) mod recorder;
+pub(crate) mod saved_cluster;
+pub(crate) mod saved_keyring;
 mod saved_owners;
 mod saved_rules;
-pub mod saved_view;
-pub mod state_file;
+pub(crate) mod saved_view;
+pub(crate) mod state_file;
 mod view_file;
 pub(crate) mod view_saver;

@@ -23,18 +23,18 @@ pub const RECORDING_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
 /// Limit on recorded frames that wait to be written to the file. If more wait, the recording ends and the member runs
 /// on.
-pub const QUEUE_FRAMES_MAX: usize = 16_384;
+pub(crate) const QUEUE_FRAMES_MAX: usize = 16_384;
 
 /// Limit on recorded bytes that wait to be written to the file. If more wait, the recording ends and the member runs
 /// on.
-pub const QUEUE_BYTES_MAX: usize = 16 * 1024 * 1024;
+pub(crate) const QUEUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// How long a member that stops waits until the rest of its recording is in the file.
 const CLOSE_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The file of a recording, and its size limit.
 #[derive(Clone, Debug)]
-pub struct RecordPlan {
+pub(crate) struct RecordPlan {
     /// The file. An existing one is renamed first: `.previous` is added to its name.
     pub path: PathBuf,
     /// Size limit in bytes. At the limit the recording ends, but the member goes on.

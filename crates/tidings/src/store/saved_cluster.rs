@@ -17,7 +17,6 @@ const FILE_BYTES_MAX: u64 = 4_096;
 ///
 /// # Errors
 /// It belongs to another cluster, or its name cannot be read.
-#[doc(hidden)]
 pub fn check(dir: &Path, cluster: &str) -> Result<bool, DataDirError> {
     let path = dir.join(FILE);
     if !path.exists() {

@@ -120,7 +120,6 @@ impl<'de> Deserialize<'de> for KeyText {
 }
 
 /// Whether the bytes are a complete file of a saved keyring that this version can read. For fuzzing.
-#[doc(hidden)]
 pub fn reads(bytes: &[u8]) -> bool {
     reads_whole::<SavedKeyring>(bytes)
 }

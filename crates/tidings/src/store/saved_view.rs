@@ -18,14 +18,14 @@ use tidings_core::identity::AccessRules;
 use tidings_core::view::{KeepReason, OwnMachine, View, ViewReader};
 
 /// Limit on saved instances. Further ones are counted and logged, and saved when there is room.
-pub const SAVED_INSTANCES_MAX: usize = 65_536;
+pub(crate) const SAVED_INSTANCES_MAX: usize = 65_536;
 
 /// Limit on the bytes of all saved instances. Further ones are counted and logged. With its members and the changes
 /// since its last compaction, the file has at most twice this size.
-pub const VIEW_BYTES_MAX: u64 = 64 * 1024 * 1024;
+pub(crate) const VIEW_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// A saved view that is older than this is not used. Most of its instances have probably moved.
-pub const SAVED_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+pub(crate) const SAVED_AGE_MAX: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// What an earlier start of this member knew of the services of others. All of it is marked as stale: lookups find no
 /// healthy instance, but [`ViewReader::last_known`] and pickers return the last known good ones. It changes only when a
@@ -89,7 +89,6 @@ impl SavedView {
     }
 
     /// Tells of each time that instances are taken out; `None` if that cannot happen.
-    #[doc(hidden)]
     pub fn removals(&self) -> Option<tokio::sync::watch::Receiver<()>> {
         self.filter().map(|filter| filter.removals.subscribe())
     }
@@ -135,7 +134,6 @@ impl DataDir {
 }
 
 /// Whether the bytes are a complete saved view that this version can read. For fuzzing.
-#[doc(hidden)]
 pub fn reads(bytes: &[u8]) -> bool {
     matches!(ViewFileContent::parse(bytes), Ok(Ok(content)) if content.lost == 0)
 }

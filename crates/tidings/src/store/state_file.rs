@@ -32,6 +32,7 @@ const SET_ASIDE_MAX: u32 = 100;
 /// A file of a data directory.
 #[derive(Clone, Copy, Debug)]
 pub struct StateFile {
+    /// Its name in the data directory.
     pub name: &'static str,
     /// Size limit in bytes. A larger file is not written, and read only up to the limit.
     pub bytes_max: u64,
@@ -93,7 +94,6 @@ impl StateFile {
     }
 
     /// Writes one entry over an existing file, which needs no free space. A crash can leave the file damaged.
-    #[doc(hidden)]
     pub fn overwrite<T: Serialize>(self, dir: &Path, entry: &T) -> io::Result<()> {
         let text = Self::whole_text(&[text_of(entry)]);
         let mut file = File::options().write(true).open(dir.join(self.name))?;
@@ -255,7 +255,7 @@ fn write_synced(path: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) ->
 }
 
 /// Whether the bytes are a complete file that this version can read. For fuzzing.
-pub fn reads_whole<T: DeserializeOwned>(bytes: &[u8]) -> bool {
+pub(crate) fn reads_whole<T: DeserializeOwned>(bytes: &[u8]) -> bool {
     parse::<T>(bytes).is_ok_and(|content| content.lost == 0)
 }
 

@@ -11,7 +11,7 @@ use crate::NODE_LOG;
 use tidings_core::identity::Certified;
 
 /// Remaining validity below which a certificate from files causes a warning.
-pub const EXPIRES_SOON: Duration = Duration::from_secs(7 * DAY_SECONDS);
+pub(crate) const EXPIRES_SOON: Duration = Duration::from_secs(7 * DAY_SECONDS);
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 

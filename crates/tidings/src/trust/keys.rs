@@ -14,20 +14,20 @@ use zeroize::Zeroizing;
 ///
 /// It is public and protects nothing: every process that reaches the port of such a member can become a member. That is
 /// why such members listen on loopback only. With this key, development needs no second, unauthenticated protocol.
-pub const DEVELOPMENT_KEY: [u8; 32] = *b"tidings development key, public!";
+pub(crate) const DEVELOPMENT_KEY: [u8; 32] = *b"tidings development key, public!";
 
 /// Length of a key in bytes.
-pub const KEY_BYTES: usize = 32;
+pub(crate) const KEY_BYTES: usize = 32;
 
 /// Limit on keys in a ring: the key in use, the next key, and a few old keys that were not removed yet.
-pub const KEYS_MAX: usize = 8;
+pub(crate) const KEYS_MAX: usize = 8;
 
 /// How far the revision of another member's ring may be above that of this member's ring. A ring beyond that is
 /// refused.
-pub const REVISIONS_AHEAD_MAX: u64 = 1_000_000;
+pub(crate) const REVISIONS_AHEAD_MAX: u64 = 1_000_000;
 
 /// The start of every key's text. It means "tidings key, version 1".
-pub const KEY_PREFIX: &str = "tdk1_";
+pub(crate) const KEY_PREFIX: &str = "tdk1_";
 
 /// Length of the checksum at the end of a key's text, in bytes.
 const CHECKSUM_BYTES: usize = 4;

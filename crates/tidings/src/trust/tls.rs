@@ -31,10 +31,9 @@ use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureS
 use zeroize::Zeroizing;
 
 use super::expiry::CertificateEnd;
-pub use super::expiry::EXPIRES_SOON;
 use super::identity_tls::IdentityTls;
 use super::keys::ClusterKey;
-pub use super::keys::DEVELOPMENT_KEY;
+pub(crate) use super::keys::DEVELOPMENT_KEY;
 use crate::identity::MemberIdentity;
 use tidings_core::text_file::read_text_lossy;
 
@@ -441,7 +440,6 @@ pub enum PemError {
 
 impl PemError {
     /// The error for a file with a certificate that has expired.
-    #[doc(hidden)]
     pub fn expired(path: &Path, end: CertificateEnd) -> Self {
         file_error(path, "certificate")(&format!("it expired at {end}; renew it, or correct this machine's clock"))
     }
@@ -485,7 +483,6 @@ pub fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
 ///
 /// # Errors
 /// The file cannot be read, or holds no certificate.
-#[doc(hidden)]
 pub fn certificates(path: &Path, what: &'static str) -> Result<Vec<CertificateDer<'static>>, PemError> {
     let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&pem_text(path, what)?).collect();
     let found = read.map_err(|error| file_error(path, what)(&error))?;

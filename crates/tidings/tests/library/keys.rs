@@ -4,10 +4,11 @@ use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use tidings::internal::MemberStats;
+use tidings::internal::tls::ClusterTls;
 use tidings::registry::{
-    Builder, ClusterKey, EventStream, JoinPolicy, KeysError, PemFiles, Plaintext, Registry, StartError, Stats,
+    Builder, ClusterKey, EventStream, JoinPolicy, KeysError, MEMBER_NAME, PemFiles, Plaintext, Registry, StartError,
 };
-use tidings::trust::tls::{ClusterTls, MEMBER_NAME};
 use tidings_core::effect::{Event, KeyProblem, Warning};
 use tidings_core::records::Instance;
 use tidings_core::wire::{DatagramKind, HEADER_BYTES, Header, cluster_tag};
@@ -55,8 +56,8 @@ async fn key_warning(events: &mut EventStream) -> KeyProblem {
     soon(next).await
 }
 
-async fn stats(member: &Registry) -> Stats {
-    member.stats().await.unwrap()
+async fn stats(member: &Registry) -> MemberStats {
+    member.seam().member_stats().await.unwrap()
 }
 
 /// Lets `newcomer` try to join `host`, which must fail. Returns the problems that host and newcomer report. Neither

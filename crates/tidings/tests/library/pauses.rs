@@ -24,7 +24,7 @@ const SHORT_PAUSE: Duration = Duration::from_millis(1_500);
 async fn answered(cluster: &TestCluster) -> u64 {
     let mut sum = 0;
     for name in &NAMES[..3] {
-        sum += cluster.member(name).stats().await.unwrap().node.host_probes_answered;
+        sum += cluster.member(name).seam().member_stats().await.unwrap().node.host_probes_answered;
     }
     sum
 }
@@ -68,7 +68,7 @@ async fn a_short_pause_changes_no_view_but_callers_avoid_the_instance() {
 
     cluster.resume("paused");
     cluster.settle().await.unwrap();
-    assert_eq!(cluster.member("paused").stats().await.unwrap().driver.neighbours_refused, 0);
+    assert_eq!(cluster.member("paused").seam().member_stats().await.unwrap().driver.neighbours_refused, 0);
 }
 
 #[tokio::test]
@@ -89,7 +89,7 @@ async fn no_host_is_probed_through_a_partition_or_without_neighbour_connections(
             cluster.partition(["paused"]);
         }
         cluster.pause("paused").await;
-        let counters = async || cluster.member("a").stats().await.unwrap().node;
+        let counters = async || cluster.member("a").seam().member_stats().await.unwrap().node;
         // The first request ends a turn of the driver, which takes the answers to earlier probes.
         counters().await;
         let before = counters().await.host_probes_answered;

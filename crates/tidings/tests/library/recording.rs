@@ -3,9 +3,8 @@
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-use tidings::registry::{Builder, Registry, Service};
-use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
-use tidings::trust::keys::ClusterKey;
+use tidings::internal::RECORDING_BYTES_MAX;
+use tidings::registry::{Builder, ClusterKey, Registry, Service};
 use tidings_core::recording::{BUILD, EndReason, RecordingError, Replay, ReplayStep};
 use tidings_test_support::cluster;
 use tidings_test_support::members::{until, web};
@@ -14,8 +13,7 @@ const KEY: [u8; 32] = *b"never in any recording, not once";
 
 fn builder(dir: &Path, name: &str) -> (Builder, PathBuf) {
     let path = dir.join(name);
-    let plan = RecordPlan { path: path.clone(), bytes_max: RECORDING_BYTES_MAX };
-    (Registry::builder(cluster(), name).key(ClusterKey::new(KEY)).record(plan), path)
+    (Registry::builder(cluster(), name).key(ClusterKey::new(KEY)).record(&path, RECORDING_BYTES_MAX), path)
 }
 
 /// Waits until `member` sees `count` healthy instances of `web`, whose weights have the sum `weight`.
@@ -85,7 +83,7 @@ async fn recordings_replay_exactly_and_contain_no_key() {
     }
     more.withdraw().await.expect("c may withdraw it");
     sees(&a, 1, 7).await;
-    let stats = a.stats().await.expect("a runs").recording;
+    let stats = a.seam().member_stats().await.expect("a runs").recording;
     assert!(stats.inputs > 5 && stats.bytes > 1_000 && stats.ended_early == 0, "{stats:?}");
     b.leave().await.expect("b leaves");
     for member in [&a, &c] {

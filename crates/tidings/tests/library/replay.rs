@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tidings::trust::keys::{ClusterKey, Keyring};
-use tidings::trust::seal::{OpenError, Plaintext, Seal};
+use tidings::internal::{Keyring, OpenError, Seal};
+use tidings::registry::{ClusterKey, Plaintext};
 use tidings_core::effect::{Input, Outbox, StreamFailure};
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::{Config, Node, Tuning};

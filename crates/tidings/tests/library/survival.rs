@@ -47,7 +47,7 @@ async fn fifteen_of_twenty_that_crash_at_once_are_kept_as_stale() {
     until(&reader, |web| sizes(web) == (5, 15)).await;
     let web = reader.lookup("web").expect("five are healthy");
     assert_eq!(web.kept(), Some(KeepReason::MassDrop));
-    assert_eq!(reader.stats().await.expect("it runs").view.mass_drops, 1);
+    assert_eq!(reader.seam().member_stats().await.expect("it runs").view.mass_drops, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,7 +62,7 @@ async fn fifteen_of_twenty_that_are_withdrawn_are_gone_and_the_last_five_as_well
         }
         until(&reader, |web| web.all().len() == left).await;
         // Withdrawn instances never trigger self-preservation.
-        assert_eq!(reader.stats().await.expect("it runs").view.mass_drops, 0);
+        assert_eq!(reader.seam().member_stats().await.expect("it runs").view.mass_drops, 0);
     }
     assert_eq!(reader.last_known("web").unwrap_err(), LookupError::UnknownService { name: "web".into() });
 }

@@ -2,7 +2,7 @@
 
 use super::{NotRun, RunError};
 use crate::checks::{CheckOutcome, CommandLine, OUTPUT_BYTES_MAX};
-use tidings::host::command::{self, CommandOutput, LeftoverProcesses};
+use tidings::internal::command::{self, CommandOutput, LeftoverProcesses};
 
 pub(super) async fn run(line: &CommandLine) -> Result<CheckOutcome, NotRun> {
     let mut printed = CommandOutput::first(OUTPUT_BYTES_MAX);

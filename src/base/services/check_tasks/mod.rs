@@ -18,7 +18,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use self::descriptors::CheckDescriptors;
 use super::running::LocalServicesInner;
 use crate::checks::{self, AliasCheck, Check, CheckKind, CheckOutcome, KnownListeners, Level, NotRun};
-use tidings::host::panics::Panics;
+use tidings::internal::Panics;
 use tidings::registry::{EventStream, Registry};
 use tidings_core::membership::MemberState;
 use tidings_core::records::{InstanceStatus, Key};

@@ -19,7 +19,7 @@ use super::entries::{EXPORTED_BY, ExportedService, SERIAL, ServiceToExport};
 use crate::sources::client::SourceError;
 use crate::sources::other_registry::{ChangedNames, registered_here};
 use crate::sources::twins::TwinKey;
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::InstanceStatus;
 

@@ -4,8 +4,9 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::process::ExitStatus;
 
-use tidings::host::command::{AwaitedChild, SECRET_VARIABLES, spawn_awaited};
-use tidings::registry::{ParentMember, Registry};
+use tidings::internal::ParentMember;
+use tidings::internal::command::{AwaitedChild, SECRET_VARIABLES, spawn_awaited};
+use tidings::registry::Registry;
 use tidings_agent_api::ProgramPort;
 use tidings_agent_base::http::config::ConfigEntry;
 use tidings_core::records::Key;

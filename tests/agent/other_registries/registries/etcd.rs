@@ -553,7 +553,7 @@ async fn the_member_list_has_the_living_agents_that_the_client_can_use() {
 
 #[tokio::test]
 async fn the_member_list_leaves_out_a_member_that_may_register_only_its_service() {
-    use tidings::identity::authority;
+    use tidings::internal::authority;
     let dir = tempfile::tempdir().unwrap();
     authority::init(cluster(), dir.path()).unwrap();
     let start = async |kind: &str, name: &str, join: &[&Registry]| {

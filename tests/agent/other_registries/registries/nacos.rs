@@ -258,7 +258,7 @@ async fn lookups_do_not_move_the_time_of_lists_ahead_and_each_push_is_newer_than
     let query = || consumer.call("ServiceQueryRequest", json!({ "serviceName": "other" }));
     let times: Vec<_> = futures_util::future::join_all((0..100).map(|_| query())).await.iter().map(time_of).collect();
     // The clock of the lists is rounded apart from the wall clock.
-    assert!(times.iter().all(|time| *time <= tidings::driver::unix_ms() + 1), "{times:?}");
+    assert!(times.iter().all(|time| *time <= tidings::internal::unix_ms() + 1), "{times:?}");
 
     let subscribe = json!({ "serviceName": "web", "subscribe": true });
     let mut last = time_of(&consumer.call("SubscribeServiceRequest", subscribe).await);

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings::registry::Registration;
 use tidings::test_cluster::TestCluster;
 use tidings_agent::services::LocalServices;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings_core::identity::{IdentityMode, RulesSignature};
 
 use super::{DoctorReport, Grade, named};

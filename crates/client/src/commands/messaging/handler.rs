@@ -7,7 +7,7 @@ use futures_util::future::OptionFuture;
 use futures_util::stream::FuturesUnordered;
 use hyper::Method;
 use serde_json::{Value, json};
-use tidings::host::signals::Signals;
+use tidings::internal::signals::Signals;
 use tokio::sync::{Semaphore, watch};
 
 use super::handler_command::HandlerCommand;

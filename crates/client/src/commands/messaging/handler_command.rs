@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tidings::host::command::{self, OUTPUT_AFTER_EXIT_MAX, ProcessGroup};
+use tidings::internal::command::{self, OUTPUT_AFTER_EXIT_MAX, ProcessGroup};
 use tidings::messaging::limits::ANSWER_BYTES_MAX;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::Child;

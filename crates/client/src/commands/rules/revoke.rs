@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings_core::identity::{CLOCK_SKEW_MAX, IDENTITY_BYTES_MAX, IdentityName};
 
 use super::confirmation::RulesConfirmation;

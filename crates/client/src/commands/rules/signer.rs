@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use hyper::Method;
 use serde_json::json;
-use tidings::driver::unix_ms;
-use tidings::identity::IdentityFiles;
+use tidings::internal::{IdentityFiles, unix_ms};
 use tidings_core::identity::{
     AccessRules, CLOCK_SKEW_MAX, ClusterRules, IdentityMode, IdentityName, IdentityPolicy, RuleBook, RulesError,
     SignedRules,

@@ -18,7 +18,7 @@ use super::http::{AgentClient, ApiArgs};
 use crate::exit::{CliFailure, Exit};
 use crate::output::{Output, print_to_stderr};
 use crate::v2::{MeasureRequestJson, MeasurementJson, ProbedMemberJson, millis};
-use tidings::driver::LAST_ANSWERS_WAIT;
+use tidings::internal::LAST_ANSWERS_WAIT;
 use tidings_core::node::MEASURE_FOR_MAX;
 
 const SECOND: Duration = Duration::from_secs(1);

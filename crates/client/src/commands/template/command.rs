@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidings::host::command::{self, CommandOutput, LeftoverProcesses};
+use tidings::internal::command::{self, CommandOutput, LeftoverProcesses};
 
 /// The maximum number of bytes of a failed command's output in the error. The end of the output is used.
 const ERROR_OUTPUT_BYTES_MAX: usize = 1_024;

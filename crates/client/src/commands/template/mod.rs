@@ -18,14 +18,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use sd_notify::NotifyState;
-use tidings::host::signals::{Hangup, Signals};
+use tidings::internal::signals::{Hangup, Signals};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use super::http::{AgentClient, ApiArgs};
 use crate::exit::{CliFailure, Exit};
-use crate::output::Output;
-use crate::output::jsonl;
+use crate::output::{Output, jsonl};
 use crate::spec::parse_span;
 use agent_view::{AgentView, ViewError, read_view, tell_of_changes};
 use file_check::FileCheck;

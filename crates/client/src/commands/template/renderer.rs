@@ -192,7 +192,7 @@ async fn run_child(path: &Path, input: &[u8]) -> io::Result<std::process::Output
     command.arg(CHILD_ARGUMENT).arg(path).env("RUST_BACKTRACE", "0");
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // In a group of its own, the child does not get the signals of the terminal.
-    let (mut child, _awaited) = tidings::host::command::spawn_awaited(command.process_group(0).kill_on_drop(true))?;
+    let (mut child, _awaited) = tidings::internal::command::spawn_awaited(command.process_group(0).kill_on_drop(true))?;
     if let Some(mut stdin) = child.stdin.take() {
         // If the child has ended early, its status says why.
         let _ = stdin.write_all(input).await;

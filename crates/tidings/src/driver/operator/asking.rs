@@ -12,7 +12,7 @@ use super::{ChangedInstance, MemberSettings, OperatorAnswer, OperatorChange, Ope
 use crate::driver::DriverCommand;
 use crate::host::random::salt;
 use crate::net::streams::Streams;
-use crate::registry::AgentSeam;
+use crate::registry::seam::AgentSeam;
 use tidings_core::effect::StreamFailure;
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, Key};

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::NODE_LOG;
 use crate::driver::unix_ms;
-use crate::registry::{AgentSeam, StoryStep};
+use crate::registry::seam::AgentSeam;
 use tidings_core::records::{Instance, Key};
+use tidings_core::wire::StoryStep;
 
 /// The number of changes that a member keeps, and the number that it tells for one instance.
 const CHANGES_KEPT: usize = 1_000;

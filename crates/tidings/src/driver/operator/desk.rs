@@ -21,7 +21,7 @@ use tidings_core::settings::SETTINGS;
 const ASKS_AT_ONCE: usize = 16;
 
 /// The result of a change that an agent makes.
-pub type ChangeFuture = Pin<Box<dyn Future<Output = Result<ChangedInstance, OwnerRefusal>> + Send>>;
+pub(crate) type ChangeFuture = Pin<Box<dyn Future<Output = Result<ChangedInstance, OwnerRefusal>> + Send>>;
 
 type ChangeFn = dyn Fn(Key, OperatorChange, bool) -> ChangeFuture + Send + Sync;
 type StatsFn = dyn Fn() -> Vec<(&'static str, u64)> + Send + Sync;

@@ -9,11 +9,9 @@ mod message;
 mod serving;
 
 pub use self::audit_log::NotedChange;
-pub use self::desk::{ChangeFuture, OperatorDesk, TokenRule};
+pub use self::desk::{OperatorDesk, TokenRule};
 pub use self::error::{OwnerError, OwnerRefusal};
-pub use self::message::{
-    AskingClient, ChangedInstance, DrainConfirmations, MemberSettings, OperatorChange, ShownSetting, can_decode,
-};
+pub use self::message::{AskingClient, ChangedInstance, MemberSettings, OperatorChange, ShownSetting, can_decode};
 
 pub use tidings_core::own::{InstanceEdit, OwnerRefusalKind};
 

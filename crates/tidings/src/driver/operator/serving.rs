@@ -166,7 +166,9 @@ async fn answer(
             check_service(registry, id, client)?;
             OperatorAnswer::Changed(apply_in_time(registry, id, change, client.has_token).await?.into())
         }
-        OperatorSubject::Stats => OperatorAnswer::Stats(desk.with_added_stats(registry.stats().await?.each())),
+        OperatorSubject::Stats => {
+            OperatorAnswer::Stats(desk.with_added_stats(registry.seam().member_stats().await?.each()))
+        }
         OperatorSubject::Settings => OperatorAnswer::Settings(desk.settings()),
         OperatorSubject::Note(_) => OperatorAnswer::Noted,
     })

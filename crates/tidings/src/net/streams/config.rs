@@ -39,7 +39,7 @@ const ATTEMPTS_MAX: usize = 64;
 
 /// The limits of the streams of one member.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct StreamLimits {
+pub(crate) struct StreamLimits {
     /// Connections that this member opened and keeps. At the limit, the least recently used idle one is closed to open
     /// another. If none is idle, the request fails with [`Refused`](tidings_core::effect::StreamFailure::Refused).
     pub outbound_connections_max: usize,

@@ -24,7 +24,7 @@ use tidings_core::identity::Certified;
 
 /// A request from another member.
 #[derive(Debug)]
-pub struct InboundRequest {
+pub(crate) struct InboundRequest {
     /// The address of the sender's one UDP port.
     pub from: SocketAddr,
     /// The identity that the sender has proved; `None` if it has proved only the cluster key.

@@ -37,10 +37,10 @@ use quinn::Endpoint;
 use quinn::crypto::HmacKey;
 use tokio::sync::mpsc;
 
-pub use self::config::StreamLimits;
+pub(crate) use self::config::StreamLimits;
 use self::config::endpoint_config;
 use self::inbound::InboundConnections;
-pub use self::inbound::InboundRequest;
+pub(crate) use self::inbound::InboundRequest;
 use self::outbound::{OutboundConnections, ProvedAnswer};
 pub(crate) use self::refused_handshakes::HandshakeRefusal;
 use self::tasks::StreamTasks;
@@ -96,7 +96,7 @@ pub struct StreamStats {
 
 /// Sends and serves requests over QUIC. Dropping it calls [`close`](Self::close).
 #[derive(Debug)]
-pub struct Streams {
+pub(crate) struct Streams {
     endpoint: Endpoint,
     limits: StreamLimits,
     outbound: Arc<OutboundConnections>,
@@ -136,7 +136,7 @@ impl Streams {
     /// - [`StreamFailure::TooLong`]: the response is longer than [`StreamLimits::answer_bytes_max`].
     /// - [`StreamFailure::Refused`]: the peer refused the request, one side did not accept the other as a member of its
     ///   cluster, or a limit of this member is reached.
-    pub fn ask(
+    pub(crate) fn ask(
         &self,
         to: SocketAddr,
         request: Bytes,
@@ -162,7 +162,7 @@ impl Streams {
     ///
     /// # Errors
     /// See [`StreamsStartError`]; then nothing has changed.
-    pub fn renew(&self, tls: &ClusterTls, ends_after: Option<Duration>) -> Result<(), StreamsStartError> {
+    pub(crate) fn renew(&self, tls: &ClusterTls, ends_after: Option<Duration>) -> Result<(), StreamsStartError> {
         let server = self.limits.server_config(tls)?;
         let handshake = self.limits.handshake_config(tls)?;
         self.endpoint.set_server_config(Some(server));
@@ -189,7 +189,7 @@ impl Streams {
     }
 
     /// Returns the counters and the number of open connections.
-    pub fn stats(&self) -> StreamStats {
+    pub(crate) fn stats(&self) -> StreamStats {
         let mut stats = StreamStats::default();
         self.outbound.add_to(&mut stats);
         self.inbound.add_to(&mut stats);
@@ -199,7 +199,7 @@ impl Streams {
     /// Ends all requests and connections without sending a packet. Outgoing requests fail, incoming ones get no
     /// response. A peer notices this only if it sends another packet to this member. Memory and socket are free once
     /// the runtime has run the tasks a last time, or is dropped.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         self.tasks.stop();
         self.outbound.close();
         self.inbound.close();

@@ -49,7 +49,8 @@ mod tests;
 mod watch;
 
 pub use self::assignment::{Shards, owner_of};
-pub use self::owned::{KeyChanges, OwnedKeys};
+pub use self::owned::KeyChanges;
+use self::owned::OwnedKeys;
 pub use self::watch::KeyWatch;
 
 #[cfg(doctest)]

@@ -7,7 +7,7 @@ use tidings_core::membership::NodeId;
 
 /// Tracks which of a set of keys belong to this member, and reports changes.
 #[derive(Clone, Debug)]
-pub struct OwnedKeys<K> {
+pub(crate) struct OwnedKeys<K> {
     me: NodeId,
     keys: BTreeSet<K>,
     held: BTreeSet<K>,
@@ -35,12 +35,12 @@ impl<K> KeyChanges<K> {
 
 impl<K: AsRef<[u8]> + Clone + Ord> OwnedKeys<K> {
     /// Tracks these keys for the member `me`. The member owns no key before the first update.
-    pub fn new(me: NodeId, keys: impl IntoIterator<Item = K>) -> Self {
+    pub(crate) fn new(me: NodeId, keys: impl IntoIterator<Item = K>) -> Self {
         Self { me, keys: keys.into_iter().collect(), held: BTreeSet::new(), fence: 0 }
     }
 
     /// Replaces the set of keys. The next [`update`](Self::update) reports what this changes for the member.
-    pub fn set_keys(&mut self, keys: impl IntoIterator<Item = K>) {
+    pub(crate) fn set_keys(&mut self, keys: impl IntoIterator<Item = K>) {
         self.keys = keys.into_iter().collect();
     }
 
@@ -49,7 +49,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> OwnedKeys<K> {
     }
 
     /// Divides the keys among the current instances, and returns what changed for this member.
-    pub fn update(&mut self, shards: &Shards) -> KeyChanges<K> {
+    pub(crate) fn update(&mut self, shards: &Shards) -> KeyChanges<K> {
         let is_mine = |key: &&K| shards.assign(key.as_ref()).is_some_and(|place| place.owner == self.me);
         let now: BTreeSet<K> = self.keys.iter().filter(is_mine).cloned().collect();
         let gained = now.difference(&self.held).cloned().collect();
@@ -60,18 +60,18 @@ impl<K: AsRef<[u8]> + Clone + Ord> OwnedKeys<K> {
     }
 
     /// Gives up all keys. Call this when the view can no longer be trusted: the member is isolated, or stops.
-    pub fn give_up(&mut self) -> KeyChanges<K> {
+    pub(crate) fn give_up(&mut self) -> KeyChanges<K> {
         let lost = std::mem::take(&mut self.held).into_iter().collect();
         KeyChanges { gained: Vec::new(), lost, fence: self.fence }
     }
 
     /// The id of the member whose keys are tracked.
-    pub fn me(&self) -> NodeId {
+    pub(crate) fn me(&self) -> NodeId {
         self.me
     }
 
     /// The keys that belong to this member now.
-    pub fn held(&self) -> &BTreeSet<K> {
+    pub(crate) fn held(&self) -> &BTreeSet<K> {
         &self.held
     }
 }

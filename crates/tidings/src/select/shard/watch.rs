@@ -11,7 +11,7 @@ use crate::driver::{SharedDriverState, WeakDriverHandle};
 use crate::registry::{Registry, ServiceWatch};
 use crate::select::Selector;
 use tidings_core::time::Time;
-use tidings_core::view::{Service, StopReason, ViewReader};
+use tidings_core::view::{Service, StopReason, ViewControl, ViewReader};
 
 /// Watches which keys a running member gains and loses. The [module](super) has an example, and says why this is no
 /// lock.
@@ -163,7 +163,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         self.rules.note_restarts(&self.reader.members(), now);
         let decision = self.rules.decide(&service, self.owned.me(), now);
         for worker in self.rules.workers_to_probe(&service, self.owned.me(), now) {
-            self.reader.doubt(worker);
+            ViewControl(&self.reader).doubt(worker);
         }
         let surplus = self.rules.surplus();
         if surplus > surplus_before {

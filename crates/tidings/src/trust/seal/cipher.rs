@@ -7,9 +7,6 @@ use super::MemberStart;
 use crate::trust::keys::{ClusterKey, KeyId, Keyring};
 use tidings_core::wire::HEADER_BYTES;
 
-/// The AEAD of wire version 1, by its name in RFC 5116.
-pub const CIPHER_NAME: &str = "AEAD_AES_256_GCM";
-
 static CIPHER: &aead::Algorithm = &aead::AES_256_GCM;
 
 /// The encryption keys that are derived from a keyring.

@@ -2,7 +2,7 @@
 //! can neither read, forge or change a datagram, nor send it again. This module knows neither sockets nor the node.
 //!
 //! A sealed datagram consists of the header in clear, whose `key` field is the id of the cluster key; the body,
-//! encrypted with an AEAD ([`CIPHER_NAME`]); the AEAD's tag of 16 bytes; and 4 bytes of the nonce. Everything but the
+//! encrypted with an AEAD (AES-256-GCM); the AEAD's tag of 16 bytes; and 4 bytes of the nonce. Everything but the
 //! body takes 49 bytes.
 //!
 //! - **Key**: HKDF-SHA256 (RFC 5869) of the cluster key; salt `tidings seal 1`; info `tidings seal v1`, then the
@@ -32,14 +32,11 @@ mod stats;
 
 use std::fmt;
 
-pub use self::cipher::CIPHER_NAME;
 use self::cipher::{AssociatedData, SealKeys, nonce_of};
-pub use self::senders::{SESSIONS_MAX, STARTS_MAX};
 use self::senders::{Senders, Session};
-pub use self::stats::SealStats;
+pub(crate) use self::stats::SealStats;
 use super::keys::Keyring;
 use tidings_core::effect::KeyProblem;
-pub use tidings_core::identity::replay_window::WINDOW;
 use tidings_core::identity::{IdentityMode, is_private_datagram};
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::rate_limit::TokenBucket;
@@ -49,7 +46,7 @@ use tidings_core::wire::{
 };
 
 /// Refusals for lack of a common key that are sent in a second. Further ones are only counted.
-pub const KEY_REFUSALS_PER_SECOND: u32 = 20;
+pub(crate) const KEY_REFUSALS_PER_SECOND: u32 = 20;
 
 /// What a member that has a key does with datagrams in clear.
 ///
@@ -392,7 +389,9 @@ impl From<&Header> for MemberStart {
 
 #[cfg(test)]
 mod tests {
+    use super::senders::SESSIONS_MAX;
     use proptest::prelude::*;
+    use tidings_core::identity::replay_window::WINDOW;
 
     use super::*;
     use crate::trust::keys::ClusterKey;

@@ -13,11 +13,11 @@ use tidings_core::membership::NodeId;
 
 /// Limit on senders whose key and window of counters are remembered. It is above the largest number of members in a
 /// cluster. At the limit, a sender that was not heard lately is forgotten for a new one.
-pub const SESSIONS_MAX: usize = 32_768;
+pub(crate) const SESSIONS_MAX: usize = 32_768;
 
 /// Limit on starts of members that have no session, and of which only the newest counter is remembered. These are
 /// unknown senders, and earlier starts of known ones. At the limit, the oldest entry is forgotten for a new one.
-pub const STARTS_MAX: usize = 32_768;
+pub(crate) const STARTS_MAX: usize = 32_768;
 
 /// The sessions of known senders, and the newest counters of all other senders.
 #[derive(Default)]

@@ -6,7 +6,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use tidings::Registry;
-use tidings::identity::{IdentityFiles, IdentityMode, authority};
+use tidings::identity::IdentityMode;
+use tidings::internal::{IdentityFiles, authority};
 use tidings::registry::{MEMBER_NAME, PemFiles};
 use tidings_test_support::cluster;
 use tidings_test_support::members::builder;

@@ -4,8 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tempfile::TempDir;
-use tidings::driver::unix_ms;
-use tidings::identity::{IdentityFiles, authority};
+use tidings::internal::{IdentityFiles, authority, unix_ms};
 use tidings::registry::ClusterKey;
 use tidings::{Builder, Instance, JoinPolicy, MemberState, Registry};
 use tidings_core::identity::{ClusterRules, IdentityName, SignedRules};

@@ -4,8 +4,8 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
-use tidings::driver::operator::OperatorChange;
-use tidings::registry::Keyring;
+use tidings::internal::Keyring;
+use tidings::internal::operator::OperatorChange;
 use tidings::{Builder, Event, Registry};
 use tidings_core::identity::IdentityCheck;
 use tidings_core::node::{Liar, Lie};
@@ -83,7 +83,7 @@ async fn refusals(member: &Registry, check: IdentityCheck) -> Option<u64> {
 }
 
 async fn requests(member: &Registry) -> u64 {
-    member.stats().await.unwrap().streams.requests
+    member.seam().member_stats().await.unwrap().streams.requests
 }
 
 /// Whether an event changes the service `payments`, or takes a member away.
@@ -137,7 +137,7 @@ async fn a_hostile_process_changes_nothing_of_another_service() {
     let before = requests(&ann).await;
     assert!(!hostile.order("keys").contains("Ok("));
     assert!(requests(&ann).await > before, "the keyring has arrived");
-    assert_eq!(*ann.keyring().borrow(), Keyring::new(key(1)).ok());
+    assert_eq!(*ann.seam().keyring().borrow(), Keyring::new(key(1)).ok());
 
     hostile.order("register");
     let web = ann.discover("web", PATIENCE).await.unwrap();
@@ -149,7 +149,7 @@ async fn a_hostile_process_changes_nothing_of_another_service() {
     for member in [&ann, &payments] {
         eventually("the author of a false report is named", async || {
             hostile.order("FalseReport");
-            let story = member.explain_locally(payments.id()).await.unwrap().unwrap().story;
+            let story = member.seam().explain_locally(payments.id()).await.unwrap().unwrap().story;
             story.steps.iter().any(|step| step.what.contains("(service/web)"))
         })
         .await;

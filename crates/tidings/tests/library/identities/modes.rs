@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tidings::identity::IdentityMode::{Refuse, Report, Sign};
-use tidings::registry::{JoinPolicy, RecordPlan, StartError};
+use tidings::registry::{JoinPolicy, StartError};
 use tidings::{Builder, Registry};
 use tidings_test_support::PATIENCE;
 use tidings_test_support::members::builder;
@@ -64,7 +64,10 @@ async fn a_member_joins_one_of_the_next_step_and_connects_to_it() {
         let behind = start(at_step(step, &ca, "b", &[&ahead])).await;
         offer(&behind, &[&ahead]).await;
         for member in [&ahead, &behind] {
-            eventually("connected", async || member.stats().await.unwrap().driver.neighbours_connected == 1).await;
+            eventually("connected", async || {
+                member.seam().member_stats().await.unwrap().driver.neighbours_connected == 1
+            })
+            .await;
         }
         (ahead, behind)
     };
@@ -125,7 +128,6 @@ fn settings_that_do_not_fit_an_identity_fail_the_start() {
     let outside = || web().bind("192.0.2.1:7900".parse().unwrap());
     outside().check().unwrap();
     assert!(matches!(outside().identity_mode(Report).check(), Err(StartError::NotLoopback { .. })));
-    let plan = RecordPlan { path: ca.path("recording"), bytes_max: 1 << 20 };
-    assert_says(web().record(plan).check().unwrap_err(), "leave out --record");
+    assert_says(web().record(ca.path("recording"), 1 << 20).check().unwrap_err(), "leave out --record");
     assert_says(builder("a", &[]).identity_mode(Refuse).check().unwrap_err(), "need an identity");
 }

@@ -1,6 +1,7 @@
 //! The policy and revocations.
 
-use tidings::registry::{Keyring, RegisterError};
+use tidings::internal::Keyring;
+use tidings::registry::RegisterError;
 use tidings::{JoinPolicy, MemberState};
 use tidings_core::identity::{IdentityRight, PolicyRule};
 use tidings_test_support::PATIENCE;
@@ -130,7 +131,7 @@ async fn keys_go_only_to_and_from_identities_with_that_right() {
     let status = ann.add_key(key(2)).await.unwrap();
     assert_eq!(status.lacking(key(2).id()).map(|member| member.id).collect::<Vec<_>>(), [web.id()]);
     assert!(web.keys().await.unwrap().members.iter().all(|member| member.keys.is_err()));
-    assert_eq!(*web.keyring().borrow(), Keyring::new(key(1)).ok());
+    assert_eq!(*web.seam().keyring().borrow(), Keyring::new(key(1)).ok());
 }
 
 #[tokio::test]
@@ -143,7 +144,7 @@ async fn an_explanation_names_the_identity_behind_a_report() {
     let id = web.id();
     drop(web);
     eventually("the crash is explained", async || {
-        let found = a.explain_locally(id).await.unwrap().unwrap();
+        let found = a.seam().explain_locally(id).await.unwrap().unwrap();
         found.member.state == MemberState::Unreachable && found.reason.is_some_and(|why| why.contains(" (agent/"))
     })
     .await;

@@ -1,7 +1,7 @@
 //! A member that is too old is refused in both directions, with a key and with identities.
 
-use tidings::registry::Tuning;
 use tidings::{Builder, Registry};
+use tidings_core::node::Tuning;
 use tidings_core::wire::WIRE_REQUIRED;
 use tidings_test_support::members::builder;
 
@@ -10,7 +10,7 @@ use super::fixture::{TestAuthority, key, start, start_error};
 fn too_old(builder: Builder) -> Builder {
     let mut tuning = Tuning::default();
     tuning.wire_newest = WIRE_REQUIRED - 1;
-    builder.tuning(tuning)
+    builder.core_tuning(tuning)
 }
 
 async fn assert_both_are_refused(member: impl Fn(&str, &[&Registry]) -> Builder) {

@@ -1,6 +1,6 @@
 //! The policy for topics, and the identities of senders.
 
-use tidings::driver::unix_ms;
+use tidings::internal::unix_ms;
 use tidings::messaging::{MessagingError, MissedReason};
 use tidings_test_support::PATIENCE;
 use tidings_test_support::polling::eventually;
