@@ -55,6 +55,8 @@ class Column:
         if not values:
             return "none"
         if self.summary is None and len(runs) > 1:
+            if self.figure not in measurement.get("pooled", {}):
+                return "not measured"
             values = [measurement["pooled"][self.figure]] * len(values)
         text = self.text((self.summary or max)(values))
         return text if len(values) == len(runs) else f"{text} (in {len(values)} runs)"
