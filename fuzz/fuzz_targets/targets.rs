@@ -1,8 +1,7 @@
 //! Tests the parsers of text that users write: the members to join, and the address to advertise.
 #![no_main]
 
-use tidings::internal::Advertise;
-use tidings::registry::{Target};
+use tidings::internal::{Advertise, Target};
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     if let Ok(target) = text.parse::<Target>() {

@@ -5,8 +5,9 @@ use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use tidings::internal::KeyId;
 use tidings::internal::key_file::{self, KeyFileError};
-use tidings::registry::{Builder, ClusterKey, KeyId, KeyInfo, KeysStatus, PemFiles, Plaintext, Registry};
+use tidings::registry::{Builder, ClusterKey, KeyInfo, KeysStatus, PemFiles, Plaintext, Registry};
 
 use super::settings::spelling::variable;
 use tidings_client::KEY_VARIABLE;
@@ -190,12 +191,10 @@ impl KeysCommand {
     /// Executes the command. Returns the keys of this member, and for each key the members that lack it.
     pub(super) async fn execute(self, registry: &Registry) -> Result<String, String> {
         let done = match self {
-            Self::List => registry.keys().await.map_err(Into::into),
-            Self::Add(key) => registry.add_key(key).await.map_err(Into::into),
-            Self::Use { id, is_forced: true } => registry.use_key(id).await.map_err(Into::into),
-            Self::Use { id, is_forced: false } => registry.use_key_if_confirmed(id).await,
-            Self::Remove { id, is_forced: true } => registry.remove_key(id).await.map_err(Into::into),
-            Self::Remove { id, is_forced: false } => registry.remove_key_if_confirmed(id).await,
+            Self::List => registry.keys().await,
+            Self::Add(key) => registry.add_key(key).await,
+            Self::Use { id, is_forced } => registry.use_key(id, is_forced).await,
+            Self::Remove { id, is_forced } => registry.remove_key(id, is_forced).await,
         };
         done.map(|status| answer(&status)).map_err(|error| chain(&error))
     }

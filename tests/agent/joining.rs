@@ -24,10 +24,10 @@ fn addr(text: &str) -> SocketAddr {
 
 /// Returns why a member cannot join through the seed.
 async fn diagnosis(seed: SocketAddr) -> String {
-    let start = keyed("b").join([seed.to_string()]).join_policy(JoinPolicy::Require(JOIN_WAIT)).start_diagnosed();
+    let start = keyed("b").join([seed.to_string()]).join_policy(JoinPolicy::Require(JOIN_WAIT)).start();
     let failure = soon(start).await.expect_err("it cannot join");
-    assert!(matches!(failure.error, StartError::NotJoined { refusal: None, .. }), "{failure}");
-    failure.diagnosis.expect("the seed was examined")
+    assert!(matches!(failure, StartError::NotJoined { refusal: None, diagnosis: Some(_), .. }), "{failure}");
+    failure.to_string()
 }
 
 // Only Linux has all of 127.0.0.0/8.

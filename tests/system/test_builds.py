@@ -2,6 +2,10 @@
 
 import tomllib
 
+import os
+import re
+from pathlib import Path
+
 import pytest
 from harness.commands import run
 from harness.packages import ROOT
@@ -27,6 +31,24 @@ def test_the_oldest_rust_compiles_the_workspace():
 def test_the_api_documentation_has_no_warning():
     doc = ["cargo", "doc", "--locked", "--no-deps", "--all-features", "--workspace"]
     run(*doc, RUSTDOCFLAGS="-D warnings")
+
+
+@pytest.mark.step("rustdoc")
+def test_the_public_names_of_the_library_are_the_listed_ones():
+    """`UPDATE_PUBLIC_NAMES=1` writes the list."""
+    run("cargo", "doc", "--locked", "--no-deps", "--all-features", "--package=tidings")
+    pages = Path(os.environ.get("CARGO_TARGET_DIR", "target"), "doc/tidings")
+    items = re.findall(r'<li><a href="([\w/]*?(\w+)\.\w+\.html)">', (pages / "all.html").read_text())
+    lines = []
+    for page, kind in items:
+        name = re.sub(r"\w+\.(\w+)\.html", r"\1", page).replace("/", "::")
+        own = re.split(r'id="(?:trait-|synthetic-)implementations"|id="deref-methods', (pages / page).read_text())[0]
+        parts = re.findall(r' id="(?:method|tymethod|variant|structfield|associatedconstant)\.(\w+)"', own)
+        lines += [f"{name} ({kind})", *(f"{name}::{part}" for part in parts)]
+    found, listed = "".join(f"{line}\n" for line in sorted(lines)), Path("tests/public-rust-names.txt")
+    if os.environ.get("UPDATE_PUBLIC_NAMES"):
+        listed.write_text(found)
+    assert found == listed.read_text()
 
 
 @pytest.mark.step("rustdoc")

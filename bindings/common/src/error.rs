@@ -3,10 +3,7 @@
 use std::fmt::Display;
 
 use tidings::messaging::MessagingError;
-use tidings::registry::{
-    DiagnosedStartError, EnvError, HealthCheckError, LeaveError, MissingServices, RegisterError, StopReason,
-    UpdateError, WithdrawError,
-};
+use tidings::registry::{EnvError, MissingServices, RegisterError, StartError, StopReason};
 use tidings::select::PickError;
 use tidings::{InstanceError, LookupError};
 
@@ -79,17 +76,13 @@ kinds! {
     std::io::Error { _ => Internal, }
     EnvError { _ => Invalid, }
     InstanceError { _ => Invalid, }
-    DiagnosedStartError { _ => Start, }
+    StartError { _ => Start, }
     StopReason { _ => Stopped, }
-    LeaveError { _ => Stopped, }
-    WithdrawError { WithdrawError::Stopped(_) => Stopped, _ => Refused, }
-    HealthCheckError { HealthCheckError::Stopped(_) => Stopped, _ => Invalid, }
     LookupError { LookupError::Stopped(_) => Stopped, _ => NoInstance, }
     PickError { PickError::Stopped(_) => Stopped, _ => NoInstance, }
-    RegisterError { RegisterError::Invalid(_) => Invalid, RegisterError::Stopped(_) => Stopped, _ => Refused, }
-    UpdateError {
-        UpdateError::Invalid(_) | UpdateError::IdChanged { .. } => Invalid,
-        UpdateError::Stopped(_) => Stopped,
+    RegisterError {
+        RegisterError::Invalid(_) | RegisterError::IdChanged { .. } | RegisterError::CheckTooShort { .. } => Invalid,
+        RegisterError::Stopped(_) => Stopped,
         _ => Refused,
     }
     MessagingError {

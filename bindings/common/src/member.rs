@@ -41,7 +41,7 @@ pub(crate) fn start(arguments: &mut Arguments) -> Result<Task, Error> {
     let builder = Builder::from_env_copy(&environment, &given)?.watch_event_loop(move |probe| drop(give.send(probe)));
     let builder = builder.watchdog(arguments.take("has_event_loop")?);
     Ok(Task::new(async move {
-        let registry = builder.start_diagnosed().await?;
+        let registry = builder.start().await?;
         Ok(Object::new(RunningMember {
             registry,
             given,

@@ -44,7 +44,7 @@ pub(crate) fn register(registry: &Registry, arguments: &mut Arguments) -> Result
         let registration = match listens_on {
             Some(host) => {
                 instance.address.host = host;
-                registry.register_listening(instance).await?
+                registry.seam().register_listening(instance).await?
             }
             None => registry.register(instance).await?,
         };

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::process::ExitCode;
 
-use tidings::registry::{DiagnosedStartError, StartError};
+use tidings::registry::StartError;
 use tidings_core::view::StopReason;
 
 /// The end of `tidings --help`.
@@ -101,14 +101,6 @@ impl CliFailure {
 impl fmt::Display for CliFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.message)
-    }
-}
-
-impl From<DiagnosedStartError> for CliFailure {
-    fn from(failure: DiagnosedStartError) -> Self {
-        let message = failure.diagnosis.is_some().then(|| failure.to_string());
-        let plain = Self::from(failure.error);
-        Self { message: message.unwrap_or(plain.message), ..plain }
     }
 }
 

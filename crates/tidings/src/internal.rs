@@ -14,6 +14,7 @@ pub use crate::identity::error::ApplyRulesError;
 pub use crate::identity::files::IdentityFiles;
 pub use crate::net::advertise::Advertise;
 pub use crate::net::socket::QUIC_FIRST_BYTE;
+pub use crate::net::target::{Target, TargetError};
 pub use crate::registry::drain::{DRAIN_TIMED_OUT_TAG, PROGRAM_ENDED_TAG};
 pub use crate::registry::handle::WeakRegistry;
 pub use crate::registry::options::{JoinPolicyKind, MemberOptions};
@@ -24,7 +25,7 @@ pub use crate::store::journal::{Journal, JournalEntry, replays_whole};
 pub use crate::store::recorder::RECORDING_BYTES_MAX;
 pub use crate::store::state_file::{StateFile, StateFileContent};
 pub use crate::trust::expiry::{CertificateEnd, warn_of_expiry};
-pub use crate::trust::keys::Keyring;
+pub use crate::trust::keys::{KeyId, Keyring};
 pub use crate::trust::seal::{OpenError, Seal};
 
 /// The `tracing` target of a member's start, join and drain, and of the loss and return of services.

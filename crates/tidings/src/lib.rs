@@ -19,7 +19,7 @@
 //! let _instance = till.register(Instance::new("payments", "127.0.0.1:8080")?).await?;
 //!
 //! let payments = shop.discover("payments", Duration::from_secs(10)).await?;
-//! assert_eq!(payments.healthy()[0].instance.address.port, 8080);
+//! assert_eq!(payments.healthy()[0].address().port, 8080);
 //!
 //! // A member that ends without leaving counts as crashed.
 //! till.leave().await?;

@@ -4,7 +4,7 @@ use crate::checks::CheckError;
 use tidings_core::effect::InputError;
 use tidings_core::identity::Forbidden;
 use tidings_core::journal::DataDirError;
-use tidings_core::own::{OwnerRefusalKind, RegisterError, UpdateError};
+use tidings_core::own::OwnerRefusalKind;
 use tidings_core::records::{InstanceError, Key};
 use tidings_core::view::StopReason;
 
@@ -263,28 +263,6 @@ impl LocalServiceError {
                 | Self::MemberStopped(_)
                 | Self::Stopped
         )
-    }
-}
-
-impl From<RegisterError> for LocalServiceError {
-    fn from(error: RegisterError) -> Self {
-        match error {
-            RegisterError::Invalid(error) => Self::Invalid(error),
-            RegisterError::IdInUse { id } => Self::IdInUse { id: id.to_string() },
-            RegisterError::Refused(error) => Self::Refused(error),
-            RegisterError::Stopped(reason) => Self::MemberStopped(reason),
-        }
-    }
-}
-
-impl From<UpdateError> for LocalServiceError {
-    fn from(error: UpdateError) -> Self {
-        match error {
-            UpdateError::Invalid(error) => Self::Invalid(error),
-            UpdateError::IdChanged { before, after } => Self::IdChanged { before, after },
-            UpdateError::Refused(error) => Self::Refused(error),
-            UpdateError::Stopped(reason) => Self::MemberStopped(reason),
-        }
     }
 }
 

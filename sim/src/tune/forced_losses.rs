@@ -137,7 +137,7 @@ mod tests {
 
     /// Prints each rate by brute force beside the lowest limit that any number of forced losses gives.
     #[test]
-    #[ignore = "takes a minute; `.ci/full tune-holds` runs it"]
+    #[ignore = "takes minutes; `.ci/full tune-holds` runs it"]
     fn no_limit_is_below_the_rate_of_a_weakened_detector() {
         const RUNS: u64 = 4;
         let weakest = [MeasuredLoss, SecondSuspicion, RefutationWait, Helpers, Retries];

@@ -23,6 +23,7 @@ pub(crate) async fn by_name(http: &HttpState, asked: &str, is_forced: bool) -> R
         Ok(()) => Ok(member),
         Err(ForgetError::Stopped(reason)) => Err(reason.into()),
         Err(ForgetError::Refused(error)) => Err(refused(with_advice(&error))),
+        Err(error) => Err(refused(error.to_string())),
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 
 use crate::state::HttpState;
-use tidings::registry::Target;
+use tidings::internal::Target;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_client::v2::{JOIN_TARGET_CHARS_MAX, JOIN_TARGETS_MAX};
 use tidings_core::records::Endpoint;

@@ -48,5 +48,5 @@ pub(crate) async fn drain_all(http: &Arc<HttpState>, timeout: Duration) -> Resul
     let drained = drained.map_err(|error| {
         ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, format!("the drain was cut off: {error}"))
     })?;
-    drained.map_err(|error| error.reason.into())
+    drained.map_err(Into::into)
 }

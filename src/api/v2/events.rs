@@ -156,6 +156,7 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         Event::Drained { .. } => named("drained"),
         Event::Warning(warning) => with_reason("warning", tidings::internal::warning_text(warning, None)),
         Event::Fatal(fatal) => with_reason("fatal", fatal.to_string()),
+        _ => named("unknown"),
     }
 }
 

@@ -49,7 +49,7 @@ pub(super) async fn unreachable(
             match result {
                 Ok(()) | Err(ForgetError::Refused(InputError::NotForgotten(ForgetRefusal::Gone { .. }))) => {}
                 Err(ForgetError::Stopped(reason)) => return Err(reason.into()),
-                Err(ForgetError::Refused(error)) => refusals.push(format!("{:?}: {error}", &*member.name)),
+                Err(error) => refusals.push(format!("{:?}: {error}", &*member.name)),
             }
         }
     }

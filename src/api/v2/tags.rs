@@ -25,7 +25,7 @@ pub(super) async fn replace(
     RequestJson(body): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     let TagsReplacementJson { tags } = read(body)?;
-    http.registry.set_tags(tags.clone()).await.map_err(refusal)?;
+    http.registry.seam().set_tags(tags.clone()).await.map_err(refusal)?;
     Ok(ok(&TagsJson { tags }))
 }
 

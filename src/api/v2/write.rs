@@ -20,7 +20,8 @@ use super::types::{
 };
 use super::{JOIN_WAIT, addresses, drain_all, join_addresses};
 use crate::state::HttpState;
-use tidings::registry::{ClusterKey, Drained, KeyId, KeyInfo, KeysError, KeysStatus};
+use tidings::internal::KeyId;
+use tidings::registry::{ClusterKey, Drained, KeyInfo, KeysError, KeysStatus};
 use tidings_agent_base::checks::{
     AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, TlsVerification, UdpCheck,
 };
@@ -383,7 +384,7 @@ fn drained_json(drained: &Drained) -> DrainedJson {
 }
 
 pub(super) async fn leave(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
-    http.registry.leave().await.map_err(|error| ErrorResponse::from(error.reason))?;
+    http.registry.leave().await?;
     Ok(done("the agent has left the cluster"))
 }
 
@@ -447,11 +448,7 @@ pub(super) async fn use_key(
 ) -> Result<Response, ErrorResponse> {
     check_right_to_keys(&http)?;
     let id = key_id(&http, &asked).await?;
-    let status = if query.flag("force")? {
-        http.registry.use_key(id).await?
-    } else {
-        http.registry.use_key_if_confirmed(id).await?
-    };
+    let status = http.registry.use_key(id, query.flag("force")?).await?;
     Ok(keys_response(&status))
 }
 
@@ -462,11 +459,7 @@ pub(super) async fn remove_key(
 ) -> Result<Response, ErrorResponse> {
     check_right_to_keys(&http)?;
     let id = key_id(&http, &asked).await?;
-    let status = if query.flag("force")? {
-        http.registry.remove_key(id).await?
-    } else {
-        http.registry.remove_key_if_confirmed(id).await?
-    };
+    let status = http.registry.remove_key(id, query.flag("force")?).await?;
     Ok(keys_response(&status))
 }
 

@@ -11,7 +11,7 @@ use crate::services::LocalServiceError;
 use crate::services::owner::ChangeError;
 use tidings::internal::operator::{OwnerError, OwnerRefusalKind};
 use tidings::messaging::MessagingError;
-use tidings::registry::{KeyConfirmationError, KeysError};
+use tidings::registry::KeysError;
 use tidings::select::filter::FilterError;
 use tidings_client::v2::{ErrorDetailsJson, ErrorJson};
 use tidings_core::records::check_name;
@@ -186,19 +186,10 @@ impl From<KeysError> for ErrorResponse {
     fn from(error: KeysError) -> Self {
         match error {
             KeysError::Stopped(reason) => reason.into(),
-            KeysError::NoKey | KeysError::NotProven | KeysError::Ring(_) => {
+            KeysError::NoKey | KeysError::NotProven | KeysError::Ring(_) | KeysError::Unconfirmed { .. } => {
                 Self::new(StatusCode::CONFLICT, error.to_string())
             }
             error => Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
-        }
-    }
-}
-
-impl From<KeyConfirmationError> for ErrorResponse {
-    fn from(error: KeyConfirmationError) -> Self {
-        match error {
-            KeyConfirmationError::Keys(error) => error.into(),
-            error => Self::new(StatusCode::CONFLICT, error.to_string()),
         }
     }
 }

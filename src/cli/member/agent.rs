@@ -40,7 +40,7 @@ impl Agent {
         let fixed = args.isolation.fixed_list()?;
         let builder = args.instance_budget.into_iter().fold(builder, tidings::registry::Builder::instance_budget);
         // The node prints the instances of every namespace and group.
-        let registry = builder.for_agent().start_diagnosed().await?.scoped(LookupScope::all());
+        let registry = builder.for_agent().start().await?.scoped(LookupScope::all());
         if args.http.has_tokens() {
             // The saved instances are published before the HTTP server, which knows the exact rule, is open.
             registry.seam().operator_desk().require_tokens(TokenRule::Always);

@@ -78,6 +78,7 @@ pub fn unhealthy_reason(one: &ServiceInstance) -> Option<String> {
         UnhealthyReason::Status(status) => status.as_str().to_owned(),
         UnhealthyReason::Member(state) => format!("member_{state}"),
         UnhealthyReason::Loopback => LOOPBACK.to_owned(),
+        _ => "unhealthy".to_owned(),
     })
 }
 

@@ -29,6 +29,7 @@ pub struct UnconfirmedMember {
 
 /// Why a member did not confirm a record.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
 pub enum UnconfirmedReason {
     /// The member counted as unreachable, so its answer was not awaited.
     Unreachable,

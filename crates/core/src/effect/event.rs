@@ -1,14 +1,19 @@
 //! What a node reports to the program.
 
+use std::fmt::Display;
 use std::sync::Arc;
+
+use serde::{Serialize, Serializer};
 
 use super::{DeliveryResult, Fatal, ForgetRefusal, Partition, Warning};
 use crate::membership::{Member, NodeId};
 use crate::records::{Instance, Key};
 
-/// Something that the program, or its view, should know. Applied in order to an empty view, the events give all that
-/// the node knows.
-#[derive(Clone, Hash, Debug)]
+/// A change in the cluster, as this member sees it. Applied in order to an empty view, the events give all that the
+/// member knows. With serde, an event is an object whose only key is its name, such as `member_up`, or just that name.
+#[derive(Clone, Hash, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum Event {
     /// The node has joined and fetched all records once, or it is the first member of its cluster.
     Ready,
@@ -58,6 +63,7 @@ pub enum Event {
     CutOff(bool),
     /// The result of an [`Input::Forget`](super::Input::Forget).
     #[doc(hidden)]
+    #[serde(skip)]
     Forgetting {
         /// The member that was to be forgotten.
         id: NodeId,
@@ -82,6 +88,7 @@ pub enum Event {
     /// An [`Input::Drain`](super::Input::Drain) or [`Input::Confirm`](super::Input::Confirm) is done, or its time is
     /// over.
     #[doc(hidden)]
+    #[serde(skip)]
     Drained {
         /// The instance of the `Confirm`; `None` for a `Drain`.
         instance: Option<Key>,
@@ -89,13 +96,20 @@ pub enum Event {
         result: Arc<DeliveryResult>,
     },
     /// An operator should know of a problem. The node goes on.
+    #[serde(serialize_with = "as_text")]
     Warning(Warning),
     /// The node cannot go on and must be stopped.
+    #[serde(serialize_with = "as_text")]
     Fatal(Fatal),
+}
+
+fn as_text<S: Serializer>(problem: &impl Display, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(problem)
 }
 
 /// Why an instance is no longer available.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
 pub enum GoneReason {
     /// The owner of the instance withdrew it.
     Withdrawn,
@@ -107,6 +121,12 @@ pub enum GoneReason {
     OwnerRestarted,
     /// The owner of the instance was forgotten, because it was down for long or another member took its address.
     Forgotten,
+}
+
+impl Serialize for GoneReason {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
 }
 
 impl GoneReason {

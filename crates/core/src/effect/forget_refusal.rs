@@ -6,6 +6,7 @@ use crate::membership::{MemberState, NodeId};
 
 /// Why a member was not forgotten. Its state has not changed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum ForgetRefusal {
     /// No member with this id is known.
     #[error("no member {id} is known")]

@@ -1,10 +1,12 @@
 //! Why a node did not accept an input.
 
 use super::ForgetRefusal;
+use crate::identity::Forbidden;
 use crate::records::Key;
 
 /// Why a node did not accept an input.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum InputError {
     /// The bytes could not be decoded. They are counted, and nothing else changed.
     #[error("malformed: {0}")]
@@ -13,6 +15,19 @@ pub enum InputError {
     /// changed.
     #[error("not accepted: {0}")]
     NotAccepted(&'static str),
+    /// The policy does not allow that to this member's identity. The text names the rule that is missing.
+    #[error("not accepted: {0}")]
+    Forbidden(String),
+    /// The instances of this member would exceed its `instance_budget`; nothing changed.
+    #[error(
+        "the instances would have {bytes} bytes, the budget is {budget}; withdraw others, or raise instance_budget"
+    )]
+    OverBudget {
+        /// The size of all instances with this one.
+        bytes: u64,
+        /// The budget in bytes.
+        budget: u64,
+    },
     /// The record is larger than the limit; nothing changed.
     #[error("the record has {bytes} bytes, the limit is {limit}")]
     RecordTooLarge {
@@ -50,4 +65,10 @@ pub enum InputError {
     /// An internal error. The simulator stops at it.
     #[error("bug: {0}")]
     Bug(&'static str),
+}
+
+impl From<Forbidden> for InputError {
+    fn from(forbidden: Forbidden) -> Self {
+        Self::Forbidden(forbidden.to_string())
+    }
 }

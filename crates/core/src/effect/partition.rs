@@ -11,7 +11,7 @@ pub const PARTITION_NAMES_MAX: usize = 8;
 pub const PARTITION_ZONES_MAX: usize = 32;
 
 /// The two sides of a suspected network partition, as this node sees them.
-#[derive(Clone, PartialEq, Eq, Default, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Hash, Debug, serde::Serialize)]
 #[non_exhaustive]
 pub struct Partition {
     /// How many members are unreachable.

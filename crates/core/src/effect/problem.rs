@@ -9,6 +9,7 @@ use crate::wire::{WIRE_OLDEST, WIRE_REQUIRED};
 
 /// A problem that an operator should know of. The same problem with the same sender is reported once a minute at most.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Warning {
     /// A datagram of another cluster came in.
     #[error("{from} belongs to another cluster (tag {theirs:08x}, ours is {ours:08x})")]
@@ -160,6 +161,7 @@ pub enum KeyProblem {
 
 /// Why a node cannot go on.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Fatal {
     /// When this member joined, a live member already had its name.
     #[error("the name {name:?} belongs to the live member {id} at {addr}")]

@@ -174,7 +174,7 @@ impl fmt::Display for MemberState {
 }
 
 /// A member as readers of the view see it.
-#[derive(Clone, Hash)]
+#[derive(Clone, Hash, Serialize)]
 #[non_exhaustive]
 pub struct Member {
     /// The id, address and generation of the member.
@@ -186,10 +186,13 @@ pub struct Member {
     /// Whether the member is reachable, suspect, unreachable, down or left.
     pub state: MemberState,
     /// When the member was last heard from directly.
+    #[doc(hidden)]
+    #[serde(skip)]
     pub last_heard: LastHeard,
     /// The version of the software that the member runs.
     pub software: Arc<str>,
     /// The oldest and the newest wire version that the member supports.
+    #[serde(skip)]
     pub wire: (u8, u8),
     /// The tags that the member has set.
     pub tags: MemberTags,

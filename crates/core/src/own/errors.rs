@@ -1,13 +1,16 @@
 //! Why a member does not take a write of one of its instances.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::effect::InputError;
 use crate::records::{InstanceError, Key};
 use crate::view::StopReason;
 
-/// Why an instance was not registered.
+/// Why an instance was not registered, changed or withdrawn.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum RegisterError {
     /// A field of the instance breaks a rule or a limit.
     #[error(transparent)]
@@ -17,6 +20,24 @@ pub enum RegisterError {
     IdInUse {
         /// The id that is in use.
         id: Key,
+    },
+    /// An update replaced the id, which is not allowed.
+    #[error("the id of instance {before} cannot become {after}: withdraw it and register another")]
+    IdChanged {
+        /// The id of the registered instance.
+        before: Key,
+        /// The id after the change.
+        after: Key,
+    },
+    /// The interval or the timeout of a health check is too short.
+    #[error("the {what} of a health check must be at least {limit:?}, not {span:?}")]
+    CheckTooShort {
+        /// `interval` or `timeout`.
+        what: &'static str,
+        /// The value that is too short.
+        span: Duration,
+        /// The shortest allowed value.
+        limit: Duration,
     },
     /// The records of this member would exceed a limit, the member is draining or has left, or the policy forbids
     /// its identity this instance.
@@ -28,30 +49,6 @@ pub enum RegisterError {
 }
 
 crate::debug_as_message!(RegisterError);
-
-/// Why an instance was not changed.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-pub enum UpdateError {
-    /// A field of the instance breaks a rule or a limit.
-    #[error(transparent)]
-    Invalid(InstanceError),
-    /// The change replaced the id, which is not allowed.
-    #[error("the id of instance {before} cannot become {after}: withdraw it and register another")]
-    IdChanged {
-        /// The id of the registered instance.
-        before: Key,
-        /// The id after the change.
-        after: Key,
-    },
-    /// The records of this member would exceed a limit, the member has left, or the policy forbids the instance.
-    #[error(transparent)]
-    Refused(InputError),
-    /// The member stopped.
-    #[error(transparent)]
-    Stopped(StopReason),
-}
-
-crate::debug_as_message!(UpdateError);
 
 /// The kind of reason for which a member refuses a request, for clients and for other members.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

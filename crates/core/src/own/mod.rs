@@ -29,7 +29,7 @@ pub use crate::records::shared::Maintenance;
 pub use budget::OverBudget;
 pub use changes::{FieldChange, InstanceChange, InstanceEdit, OperatorChanges};
 pub use deadlines::DeadlineIndex;
-pub use errors::{OwnerRefusalKind, RegisterError, UpdateError};
+pub use errors::{OwnerRefusalKind, RegisterError};
 pub use instance::{InstanceHealth, LeaseState, OwnInstance, OwnerKind};
 pub use machine::share_machine;
 pub use published::RuntimeProgress;

@@ -104,7 +104,10 @@ impl OwnInstances {
                 // The instance may have ended before it was published.
                 Ok(()) | Err(InputError::UnknownInstance(_)) => self.set_at_node(&id, record),
                 Err(error) => {
-                    if matches!(error, InputError::NotAccepted(_) | InputError::TooManyRecords { .. }) {
+                    if matches!(
+                        error,
+                        InputError::NotAccepted(_) | InputError::Forbidden(_) | InputError::TooManyRecords { .. }
+                    ) {
                         self.publishing.delays += 1;
                         self.publishing.refused.set(&id, Some(now + REFUSED_RETRY_AFTER));
                     }

@@ -4,6 +4,7 @@ use super::limits;
 
 /// Why an instance is invalid. Nothing was registered.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum InstanceError {
     /// A required part is empty.
     #[error("{what} is empty")]

@@ -31,6 +31,7 @@ const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
 /// The kind of network that connects the members.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
 pub enum Profile {
     /// One data centre or one region: round trips of a few milliseconds. The default.
     #[default]

@@ -18,6 +18,7 @@ mod regions;
 pub mod scope;
 mod selections;
 pub mod self_preservation;
+mod serialize;
 mod snapshot;
 pub mod sorted;
 mod stand_in;

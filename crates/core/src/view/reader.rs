@@ -25,6 +25,7 @@ pub type Members = Sorted<Arc<Member>>;
 
 /// Why a lookup found no instance that should get traffic.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum LookupError {
     /// No instance of the service is known, healthy or not.
     #[error("no service {name:?} is known")]

@@ -11,7 +11,7 @@ use super::lists::{Instances, ListEntry, Lists};
 use super::machine::SeenFromOutside;
 use super::packed_entry::PackedEntry;
 use crate::membership::{Member, MemberState, NodeId};
-use crate::records::{Instance, InstanceStatus, Key};
+use crate::records::{Endpoint, Instance, InstanceStatus, Key};
 use crate::view::scope::LookupScope;
 use crate::view::sorted::Sorted;
 
@@ -33,6 +33,11 @@ pub struct ServiceInstance {
 impl ServiceInstance {
     pub(super) const fn new(instance: Arc<Instance>, member: Arc<Member>, is_present: bool) -> Self {
         Self { instance, member, is_present, is_kept: false, is_out_of_reach: false }
+    }
+
+    /// Where to call the instance. It prints as `host:port`.
+    pub fn address(&self) -> &Endpoint {
+        &self.instance.address
     }
 
     /// Whether the instance should get traffic: it is registered, its status says that it serves, its member is
@@ -123,6 +128,7 @@ fn is_same_member(a: &Arc<Member>, b: &Arc<Member>) -> bool {
 
 /// Why an instance should get no traffic.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum UnhealthyReason {
     /// The status of the instance says that it does not serve.
     Status(InstanceStatus),
@@ -134,6 +140,7 @@ pub enum UnhealthyReason {
 
 /// Why the last known good instances of a service are kept for use.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum KeepReason {
     /// Most instances were lost at once, without a leave message: self-preservation, see
     /// [`self_preservation`](crate::view::self_preservation).

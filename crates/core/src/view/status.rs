@@ -9,6 +9,7 @@ use crate::effect::Fatal;
 
 /// Why a member stopped. Its view is no longer updated, and lookups in it fail.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum StopReason {
     /// The member left the cluster and sent a leave message.
     #[error("the member left the cluster")]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::wait;
 use crate::Instance;
-use crate::registry::{DrainedInstance, UpdateError, WithdrawError};
+use crate::registry::{DrainedInstance, RegisterError};
 
 /// A [registered instance](crate::Registration) whose calls block. Dropping it withdraws the instance.
 ///
@@ -16,17 +16,17 @@ pub struct Registration(pub(super) crate::Registration);
 
 impl Registration {
     /// See [`Registration::update`](crate::Registration::update).
-    pub fn update(&self, change: impl FnOnce(&mut Instance)) -> Result<(), UpdateError> {
+    pub fn update(&self, change: impl FnOnce(&mut Instance)) -> Result<(), RegisterError> {
         wait(self.0.update(change))
     }
 
     /// See [`Registration::drain`](crate::Registration::drain).
-    pub fn drain(&self, timeout: Duration) -> Result<DrainedInstance, UpdateError> {
+    pub fn drain(&self, timeout: Duration) -> Result<DrainedInstance, RegisterError> {
         wait(self.0.drain(timeout))
     }
 
     /// See [`Registration::withdraw`](crate::Registration::withdraw).
-    pub fn withdraw(self) -> Result<(), WithdrawError> {
+    pub fn withdraw(self) -> Result<(), RegisterError> {
         wait(self.0.withdraw())
     }
 

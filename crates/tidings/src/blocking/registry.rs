@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{Iter, Registration, ServiceClient, Timers, wait};
 use crate::driver::DriverStartError;
 use crate::messaging::{MemberAnswers, MessagingError, Query, QueryHandler, Subscriber, ValueWatch};
-use crate::registry::{Drained, EventStream, LeaveError, MissingServices, RegisterError, StartError, StopReason};
+use crate::registry::{Drained, EventStream, MissingServices, RegisterError, StartError, StopReason};
 use crate::{Builder, Instance, Service, ServiceWatch};
 
 /// A [handle to a member](crate::Registry) whose calls block. Clones are handles to the same member.
@@ -60,12 +60,12 @@ impl Registry {
     }
 
     /// See [`Registry::drain`](crate::Registry::drain).
-    pub fn drain(&self, timeout: Duration) -> Result<Drained, LeaveError> {
+    pub fn drain(&self, timeout: Duration) -> Result<Drained, StopReason> {
         wait(self.registry.drain(timeout))
     }
 
     /// See [`Registry::leave`](crate::Registry::leave).
-    pub fn leave(&self) -> Result<(), LeaveError> {
+    pub fn leave(&self) -> Result<(), StopReason> {
         wait(self.registry.leave())
     }
 

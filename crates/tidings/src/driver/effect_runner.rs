@@ -23,8 +23,8 @@ use crate::driver::operator;
 use crate::driver::stats::{DriverStats, HealthStats, MemberStats, WorkStats};
 use crate::host::clock::{unix_ms, unix_s};
 use crate::host::random::salt;
+use crate::identity::IdentityError;
 use crate::identity::renewal::Renewal;
-use crate::identity::{IdentityError, not_accepted};
 use crate::net::icmp::DatagramError;
 use crate::net::own_address::{DatagramArrival, OwnAddress};
 use crate::net::seeds::ResolvedSeeds;
@@ -262,7 +262,7 @@ impl EffectRunner {
         identity.follow(&self.node, &mut self.output, &self.shared.stories.audit_log);
         if let (Err(InputError::NotAccepted(_)), Some(instance)) = (&result, instance) {
             // The node's error does not name the rule that is missing.
-            self.node.check_own_instance(&instance).map_err(|why| not_accepted(&why))?;
+            self.node.check_own_instance(&instance)?;
         }
         result
     }

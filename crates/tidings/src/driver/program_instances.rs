@@ -240,12 +240,9 @@ impl ProgramInstances {
         Ok(record)
     }
 
-    /// The error has no room for figures, so the log has them.
     fn check_budget(&self, stated: &Instance) -> Result<(), InputError> {
-        self.with_own(|own| own.check_budget(stated, 0)).map(drop).map_err(|OverBudget { bytes, budget }| {
-            tracing::warn!(target: crate::NODE_LOG, id = %stated.id, bytes, budget, "an instance is beyond the budget");
-            InputError::NotAccepted("an instance beyond the budget in bytes; withdraw others, or raise instance_budget")
-        })
+        let checked = self.with_own(|own| own.check_budget(stated, 0));
+        checked.map(drop).map_err(|OverBudget { bytes, budget }| InputError::OverBudget { bytes, budget })
     }
 
     /// A copy of the instance, if it still belongs to this registration.

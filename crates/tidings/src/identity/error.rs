@@ -1,16 +1,10 @@
 //! The errors of identities.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 
 use crate::trust::tls::PemError;
-use tidings_core::effect::InputError;
-use tidings_core::identity::{Forbidden, RulesError};
+use tidings_core::identity::RulesError;
 use tidings_core::view::StopReason;
-
-/// Limit on the different texts of [`not_accepted`]. Each stays in memory until the process ends.
-const KEPT_TEXTS_MAX: usize = 1_024;
 
 /// Why an identity cannot be used.
 #[derive(thiserror::Error)]
@@ -34,9 +28,6 @@ pub enum IdentityError {
     /// The member should also record its inputs.
     #[error("a member with an identity cannot record, because a replay needs its secret keys; leave out --record")]
     Recording,
-    /// This member and its join targets do not accept each other's identities. The text says why.
-    #[error("{0}")]
-    NotJoined(String),
 }
 
 tidings_core::debug_as_message!(IdentityError);
@@ -57,17 +48,4 @@ pub enum ApplyRulesError {
     /// The member stopped.
     #[error(transparent)]
     Stopped(#[from] StopReason),
-}
-
-/// Turns a refusal by the policy into an [`InputError`]. Programs match all variants of that enum, so it cannot get a
-/// new one, and the variant that fits holds only static text.
-pub(crate) fn not_accepted(forbidden: &Forbidden) -> InputError {
-    static TEXTS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
-    let text = forbidden.to_string();
-    let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
-    if texts.len() < KEPT_TEXTS_MAX && !texts.contains(text.as_str()) {
-        texts.insert(text.clone().leak());
-    }
-    let kept = texts.get(text.as_str()).copied();
-    InputError::NotAccepted(kept.unwrap_or("the policy does not allow this member's identity to do that"))
 }

@@ -10,7 +10,6 @@ pub(crate) mod renewal;
 
 pub(crate) use self::error::ApplyRulesError;
 pub(crate) use self::error::IdentityError;
-pub(crate) use self::error::not_accepted;
 pub(crate) use self::files::IdentityFiles;
 pub(crate) use self::member::IdentityState;
 pub(crate) use self::member::{IdentityChoice, MemberIdentity};

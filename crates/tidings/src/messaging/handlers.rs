@@ -22,7 +22,7 @@ use tidings_core::time::Time;
 pub const HANDLERS_AT_ONCE: usize = 64;
 
 /// Why a handler has no answer. The asker gets its text.
-pub type HandlerFailure = Box<dyn Error + Send + Sync>;
+type HandlerFailure = Box<dyn Error + Send + Sync>;
 
 /// # Answers
 impl Registry {

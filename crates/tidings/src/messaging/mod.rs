@@ -39,7 +39,7 @@ use crate::driver::DriverCommand;
 use tidings_core::messaging::MessagingInput;
 use tidings_core::records::check_name;
 
-pub use self::handlers::{Answering, HandlerFailure, IncomingQuery, QueryHandler};
+pub use self::handlers::{Answering, IncomingQuery, QueryHandler};
 pub use self::messages::Subscriber;
 pub use self::queries::{MemberAnswer, MemberAnswers, Query};
 pub use self::values::ValueWatch;

@@ -28,6 +28,7 @@ pub(crate) const TARGET_ADDRS_MAX: usize = 256;
 
 /// A join target: a member, or a source from which addresses of members can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Target {
     /// `HOST:PORT` or `dns:NAME:PORT`: an address, or a name with any number of addresses. The default port is 7900.
     Host(String),

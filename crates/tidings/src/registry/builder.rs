@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::environment::choose_bind;
 use super::protocol::ProtocolChoice;
-use super::{DiagnosedStartError, Registry};
+use super::{Registry, StartError};
 use crate::NODE_LOG;
 use crate::driver::join_diagnosis::JoinDiagnosis;
 use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError, WatchedLoop};
@@ -15,13 +15,12 @@ use crate::identity::{IdentityChoice, IdentityError};
 use crate::net::advertise::Advertise;
 use crate::net::target::{Target, TargetError};
 use crate::store::recorder::RecordPlan;
-use crate::trust::keys::{ClusterKey, Keyring, KeyringError};
+use crate::trust::keys::{ClusterKey, Keyring};
 use crate::trust::rotate::{PemFiles, Trust};
 use crate::trust::seal::Plaintext;
 use tidings_core::effect::Warning;
 use tidings_core::node::Tuning;
-use tidings_core::records::{InstanceError, check_name};
-use tidings_core::settings::SettingError;
+use tidings_core::records::check_name;
 use tidings_core::view::StopReason;
 
 /// The most join targets that a member may be given.
@@ -42,6 +41,7 @@ const JOIN_UNDER_WAY_WAIT: Duration = Duration::from_secs(5);
 
 /// What a start does while no join target answers. Without join targets, every start completes at once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum JoinPolicy {
     /// Wait until the member has joined. If no records arrive for this time, the start fails, and the member is
     /// stopped.
@@ -143,8 +143,8 @@ impl Builder {
         self
     }
 
-    /// Adds members to join through: `HOST:PORT`, `dns:NAME:PORT`, `srv:NAME`, `file:PATH` or `exec:CMD`, see
-    /// [`Target`]. One target that answers is enough. Every attempt resolves all targets again; a target that fails
+    /// Adds members to join through: `HOST:PORT`, `dns:NAME:PORT`, `srv:NAME`, `file:PATH` or `exec:CMD`.
+    /// One target that answers is enough. Every attempt resolves all targets again; a target that fails
     /// causes a warning and does not affect the others. The member ignores its own address, so all members may have the
     /// same list. A target may be a balancer in front of members. If that leads only back to this member, it founds the
     /// cluster when the time of its [`JoinPolicy`] is over.
@@ -273,17 +273,9 @@ impl Builder {
     /// that runtime.
     ///
     /// # Errors
-    /// See [`StartError`]; nothing is left running.
-    pub async fn start(self) -> Result<Registry, StartError> {
-        self.start_diagnosed().await.map_err(DiagnosedStartError::into_start_error)
-    }
-
-    /// Like [`start`](Self::start), but the error also says what kept the member from joining, such as blocked UDP or a
-    /// small MTU. `start` only logs that.
-    ///
-    /// # Errors
-    /// See [`DiagnosedStartError`]; nothing is left running.
-    pub async fn start_diagnosed(mut self) -> Result<Registry, DiagnosedStartError> {
+    /// See [`StartError`]; nothing is left running. If the member could not join, the error says what kept it from
+    /// that, such as blocked UDP or a small MTU.
+    pub async fn start(mut self) -> Result<Registry, StartError> {
         let default_seed = self.default_seed.filter(|_| self.join.is_empty());
         let default_wait = default_seed.filter(|_| self.policy.is_none()).map(|(_, wait)| wait);
         let join = default_seed.map_or_else(|| self.join.clone(), |(seed, _)| vec![seed.to_string()]);
@@ -305,7 +297,7 @@ impl Builder {
         let is_over = wait_for_join(registry.driver(), wait, is_required);
         tokio::select! {
             biased;
-            ready = registry.ready() => Ok(ready.map(|()| registry).map_err(StartError::Stopped)?),
+            ready = registry.ready() => ready.map(|()| registry).map_err(StartError::Stopped),
             over = is_over => {
                 over.map_err(StartError::Stopped)?;
                 let is_refused = default_wait.is_some() && registry.driver().shared().refusal().is_some();
@@ -316,9 +308,7 @@ impl Builder {
                     shared.stop_reason().await;
                     let refusal = shared.refusal().map(|warning| Warning::clone(&warning));
                     let found = of_rules.or_else(|| JoinDiagnosis::at_timeout(&shared));
-                    let found = found.filter(|found| refusal.is_none() || found.is_about_identity);
-                    let error = StartError::NotJoined { join, waited: wait, refusal };
-                    return Err(DiagnosedStartError::new(error, found.as_deref()));
+                    return Err(StartError::not_joined(join, wait, refusal, found.as_deref()));
                 }
                 tracing::warn!(target: NODE_LOG, ?join,
                     "not joined within {wait:?}; starting alone, and still trying to join");
@@ -360,7 +350,7 @@ impl Builder {
             }
         }
         if self.identity.dir.is_some() && self.plan.record.is_some() {
-            return Err(StartError::Drive(IdentityError::Recording.into()));
+            return Err(StartError::Certificates(IdentityError::Recording.into()));
         }
         self.plan.trust.identity = self.identity.open(&self.plan.cluster).map_err(DriverStartError::from)?;
         if self.chooses_bind {
@@ -368,7 +358,7 @@ impl Builder {
             self.plan.bind = choose_bind(join, may_reach_out)?;
         }
         self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind, self.plan.trust.has_secret());
-        self.plan.tuning = self.protocol.resolve()?;
+        self.plan.tuning = self.protocol.resolve().map_err(|error| StartError::Tuning(error.into()))?;
         self.plan.has_named_targets = !self.join.is_empty();
         self.plan.join = validate(&self.plan, join, self.is_insecure)?;
         Ok(())
@@ -409,7 +399,7 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
     if join.len() > JOIN_MAX {
         return Err(StartError::TooManyToJoin { count: join.len(), limit: JOIN_MAX });
     }
-    Ok(join.iter().map(|target| target.parse()).collect::<Result<_, TargetError>>()?)
+    join.iter().map(|target| target.parse().map_err(|error: TargetError| StartError::Target(error.into()))).collect()
 }
 
 fn warn_if_insecure(plan: &DriverConfig) {
@@ -426,98 +416,17 @@ fn warn_if_insecure(plan: &DriverConfig) {
     }
 }
 
-/// Why a member could not start. Nothing is left running.
-#[derive(thiserror::Error)]
-pub enum StartError {
-    /// The cluster name, the member name or the zone breaks a rule.
-    #[error(transparent)]
-    Invalid(#[from] InstanceError),
-    /// A join target cannot be parsed.
-    #[error(transparent)]
-    Target(#[from] TargetError),
-    /// Other machines can reach this address. Without a cluster key only loopback addresses are accepted.
-    #[error(
-        "cannot {what} {addr}: without a cluster key only loopback addresses are accepted; set a key, or \
-             allow it with `insecure`"
-    )]
-    NotLoopback {
-        /// What the address is for: `bind`, `advertise` or `join`.
-        what: &'static str,
-        /// The address that other machines can reach.
-        addr: SocketAddr,
-    },
-    /// A setting of the protocol is out of range, or two settings contradict each other.
-    #[error(transparent)]
-    Tuning(#[from] SettingError),
-    /// The cluster keys cannot form a keyring.
-    #[error(transparent)]
-    Keys(#[from] KeyringError),
-    /// There are more join targets than [`JOIN_MAX`].
-    #[error("{count} join targets, the limit is {limit}")]
-    TooManyToJoin {
-        /// The number of targets.
-        count: usize,
-        /// The highest allowed number.
-        limit: usize,
-    },
-    /// The driver of the member could not start, for example because its port is in use.
-    #[error(transparent)]
-    Drive(DriverStartError),
-    /// No join target answered in time.
-    #[error("could not join through {} within {waited:?}: {}", targets_text(.join), refusal_text(.refusal))]
-    NotJoined {
-        /// The join targets.
-        join: Vec<String>,
-        /// How long the start waited.
-        waited: Duration,
-        /// Why the last member that answered could not be joined; `None` if no member answered.
-        refusal: Option<Warning>,
-    },
-    /// The member stopped while it was joining, for example because its name belongs to another live member.
-    #[error(transparent)]
-    Stopped(StopReason),
-}
-
-tidings_core::debug_as_message!(StartError);
-
-pub(super) fn targets_text(join: &[String]) -> String {
-    let shown = |text: &String| match text.parse() {
-        Ok(command @ Target::Command(_)) => command.shown(),
-        _ => text.clone(),
-    };
-    let join: Vec<_> = join.iter().map(shown).collect();
-    if join.is_empty() { "its saved members (no join target is set)".to_owned() } else { format!("any of {join:?}") }
-}
-
-fn refusal_text(refusal: &Option<Warning>) -> String {
-    match refusal {
-        None => "no answer; check that a member runs there, and that no firewall drops UDP or large datagrams".into(),
-        Some(warning) => crate::driver::warning_text(warning, None),
-    }
-}
-
-impl From<DriverStartError> for StartError {
-    fn from(error: DriverStartError) -> Self {
-        match error {
-            DriverStartError::Stopped(reason) => Self::Stopped(reason),
-            error => Self::Drive(error),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::driver::unix_ms;
-    use crate::net::socket::BindError;
     use crate::registry::fixture::{cluster, eventually, is_free, member, silent, soon, until, web};
-    use crate::store::data_dir::DataDirError;
     use tidings_core::membership::NodeId;
     use tidings_core::view::{LookupError, Status};
 
     #[test]
     fn a_failed_join_through_saved_members_says_that_no_target_is_set() {
-        let error = StartError::NotJoined { join: Vec::new(), waited: Duration::from_secs(1), refusal: None };
+        let error = StartError::not_joined(Vec::new(), Duration::from_secs(1), None, None);
         let error = error.to_string();
         assert!(error.contains("no join target is set") && !error.contains("[]"), "{error}");
     }
@@ -603,7 +512,7 @@ mod tests {
         assert!(error(Registry::builder(cluster(), "b\n")).await.contains("member name"));
         assert!(error(Registry::builder(cluster(), &"b".repeat(200))).await.contains("200"));
         let taken = soon(free().bind(a.local_addr()).start()).await.unwrap_err();
-        assert!(matches!(taken, StartError::Drive(DriverStartError::Bind(BindError::InUse { .. }))));
+        assert!(matches!(taken, StartError::Bind(_)) && taken.to_string().contains("in use"), "{taken}");
     }
 
     #[tokio::test]
@@ -628,7 +537,7 @@ mod tests {
         let b = member("b", &[&first]).await;
         let (id, epoch) = (first.id(), first.peer().epoch());
         let in_use = start().await.unwrap_err();
-        assert!(matches!(in_use, StartError::Drive(DriverStartError::DataDir(DataDirError::InUse { .. }))));
+        assert!(matches!(in_use, StartError::DataDir(_)) && in_use.to_string().contains("in use"), "{in_use}");
         soon(first.leave()).await.unwrap();
         let kept = std::fs::read_to_string(dir.path().join("member.jsonl")).unwrap();
         assert!(kept.contains(&b.local_addr().to_string()), "leaving saves the known members: {kept}");

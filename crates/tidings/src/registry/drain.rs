@@ -38,7 +38,7 @@ impl AgentSeam<'_> {
 
     /// Like [`drain`](super::Registry::drain), but waits for work until `gives_up` is ready. `timeout` limits only the
     /// wait for confirmations.
-    pub async fn drain_until(self, timeout: Duration, gives_up: impl Future) -> Result<Drained, LeaveError> {
+    pub async fn drain_until(self, timeout: Duration, gives_up: impl Future) -> Result<Drained, StopReason> {
         let is_over = |_| async {
             tokio::select! {
                 _ = gives_up => {}
@@ -65,7 +65,7 @@ impl AgentSeam<'_> {
 }
 
 /// See [`Registry::drain`](super::Registry::drain).
-pub(super) async fn drain(driver: &DriverHandle, timeout: Duration) -> Result<Drained, LeaveError> {
+pub(super) async fn drain(driver: &DriverHandle, timeout: Duration) -> Result<Drained, StopReason> {
     // This timer also completes when the member stops.
     drain_with(driver, timeout, |left| driver.sleep(left)).await
 }
@@ -75,14 +75,14 @@ async fn drain_with<F: Future>(
     driver: &DriverHandle,
     timeout: Duration,
     is_over: impl FnOnce(Duration) -> F,
-) -> Result<Drained, LeaveError> {
+) -> Result<Drained, StopReason> {
     let (clock, gate) = (driver.shared().clock, &driver.shared().gate);
     let began = clock.now();
     let heard = match announce_drain(driver, timeout) {
         Ok(heard) => driver.wait_for_reply(heard).await,
         Err(_) => Err(driver.shared().stop_reason().await),
     };
-    let heard = heard.map_err(|reason| LeaveError { reason })?;
+    let heard = heard?;
     let confirmed_after = clock.now().since(began);
     let delayed_until = tokio::select! {
         biased;
@@ -135,12 +135,12 @@ pub(super) fn announce_drain(
 }
 
 /// See [`Registry::leave`](super::Registry::leave).
-pub(super) async fn leave(driver: &DriverHandle) -> Result<(), LeaveError> {
+pub(super) async fn leave(driver: &DriverHandle) -> Result<(), StopReason> {
     // Sending fails if the member has stopped already. The next line returns the reason.
     let _ = driver.send(DriverCommand::Leave);
     match driver.shared().stop_reason().await {
         StopReason::Left => Ok(()),
-        reason => Err(LeaveError { reason }),
+        reason => Err(reason),
     }
 }
 
@@ -185,16 +185,6 @@ impl Drained {
     }
 }
 
-/// The member stopped before it could drain or send a leave message.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the member has stopped already: {reason}")]
-pub struct LeaveError {
-    /// Why the member stopped.
-    pub reason: StopReason,
-}
-
-tidings_core::debug_as_message!(LeaveError);
-
 /// The result of draining one instance.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -210,8 +200,8 @@ pub struct DrainedInstance {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::registry::RegisterError;
     use crate::registry::fixture::{PATIENCE, is_free, member, soon, until, web};
-    use crate::registry::{RegisterError, WithdrawError};
     use tidings_core::effect::InputError;
     use tidings_core::view::{LookupError, Status};
 
@@ -247,7 +237,7 @@ mod tests {
         assert_eq!(b.status(), Status::Stopped(StopReason::Left));
         assert_eq!(b.lookup("web").unwrap_err(), LookupError::Stopped(StopReason::Left));
         assert_eq!(soon(b.register(web(81))).await.unwrap_err(), RegisterError::Stopped(StopReason::Left));
-        assert_eq!(soon(registration.withdraw()).await, Err(WithdrawError::Stopped(StopReason::Left)));
+        assert_eq!(soon(registration.withdraw()).await, Err(RegisterError::Stopped(StopReason::Left)));
         assert_eq!(soon(b.seam().member_stats()).await, Err(StopReason::Left));
         soon(b.leave()).await.expect("it has left already");
         while soon(own.changed()).await.is_ok() {}

@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use super::protections::{check_protections, variable_names};
 use super::protocol::{ProtocolChoice, ProtocolLayer};
-use super::{Builder, ClusterKey, JoinPolicy, PemFiles, Plaintext, StartError, Target};
+use super::{Builder, ClusterKey, JoinPolicy, PemFiles, Plaintext, StartError};
 use crate::NODE_LOG;
 use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, variable};
 use crate::host::random::salt;
+use crate::net::target::Target;
 use crate::registry::options::{JoinPolicyKind, MemberOptions};
 use crate::registry::parent::ParentMember;
 use crate::trust::key_file::{read_key_file, shown_path};

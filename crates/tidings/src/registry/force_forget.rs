@@ -2,7 +2,6 @@
 
 use super::{ForgetError, Registry};
 use crate::driver::DriverCommand;
-use crate::identity::not_accepted;
 use tidings_core::identity::IdentityRight;
 use tidings_core::membership::NodeId;
 
@@ -33,6 +32,6 @@ impl Registry {
     }
 
     fn check_may_forget(&self) -> Result<(), ForgetError> {
-        self.seam().check_own_right(IdentityRight::Change).map_err(|why| ForgetError::Refused(not_accepted(&why)))
+        self.seam().check_own_right(IdentityRight::Change).map_err(|why| ForgetError::Refused(why.into()))
     }
 }

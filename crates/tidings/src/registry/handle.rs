@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::discover::{self, MissingServices};
-use super::drain::{self, Drained, LeaveError};
+use super::drain::{self, Drained};
 use super::serve::{self, ServeError};
 use super::{Builder, EventStream, RegisterError, Registration, ServiceWatch, agreement};
 use crate::driver::gate::Gate;
@@ -65,7 +65,7 @@ impl Registry {
 
     /// Registers an instance of the service at the address of a listening socket, of `std` or of tokio. A socket that
     /// listens on `0.0.0.0` or `::` is published at the present address of this member. To say more about the instance,
-    /// use [`register_listening`](Self::register_listening).
+    /// use [`register`](Self::register) with [`Instance::on_port`].
     ///
     /// # Errors
     /// See [`RegisterError`]; nothing is registered.
@@ -79,23 +79,7 @@ impl Registry {
         let bound = bound.filter(|bound| bound.port() != 0);
         let address = bound.ok_or_else(|| InstanceError::Address { value: "a socket without an IP port".to_owned() });
         let instance = address.and_then(|address| Instance::new(service, address));
-        self.register_listening(instance.map_err(RegisterError::Invalid)?).await
-    }
-
-    /// Like [`register`](Self::register), for an instance whose address was taken from a listener. It warns if that is
-    /// on loopback while this member is not.
-    ///
-    /// # Errors
-    /// See [`RegisterError`]; nothing is registered.
-    pub async fn register_listening(&self, instance: Instance) -> Result<Registration, RegisterError> {
-        let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
-        let member = self.peer().addr;
-        if instance.address.socket_addr().is_some_and(is_loopback) && !is_loopback(member) {
-            tracing::warn!(target: crate::NODE_LOG, "the server of {:?} listens only on loopback, at {}, so it gets no \
-                calls from other machines: let it listen on 0.0.0.0 or {}; if only this machine \
-                calls it, state the host of the instance yourself", instance.service, instance.address, member.ip());
-        }
-        self.register(instance).await
+        self.seam().register_listening(instance.map_err(RegisterError::Invalid)?).await
     }
 }
 
@@ -151,7 +135,7 @@ impl Registry {
     /// let _instance = other_member.register(Instance::new("payments", "127.0.0.1:8080")?).await?;
     ///
     /// let change = payments.changed().await?;
-    /// assert_eq!(change.added[0].instance.address.port, 8080);
+    /// assert_eq!(change.added[0].address().port, 8080);
     /// assert_eq!(payments.current().all().len(), 1);
     /// # Ok(())
     /// # }
@@ -314,7 +298,7 @@ impl Registry {
     /// # Errors
     /// The member stopped before it could announce the drain to all members. The reason is [`StopReason::Left`] if
     /// other code let the member leave.
-    pub async fn drain(&self, timeout: Duration) -> Result<Drained, LeaveError> {
+    pub async fn drain(&self, timeout: Duration) -> Result<Drained, StopReason> {
         drain::drain(&self.driver, timeout).await
     }
 
@@ -357,7 +341,7 @@ impl Registry {
     /// # Errors
     /// The member stopped for another reason before it had left. The other members may not have received a leave
     /// message.
-    pub async fn leave(&self) -> Result<(), LeaveError> {
+    pub async fn leave(&self) -> Result<(), StopReason> {
         drain::leave(&self.driver).await
     }
 }
@@ -526,6 +510,7 @@ impl WeakRegistry {
 
 /// Why a member was not forgotten.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ForgetError {
     /// The member is alive or is gone already, or too few other members could check whether it is alive; see
     /// [`ForgetRefusal`](tidings_core::effect::ForgetRefusal). Or this member's identity lacks the right `change`.

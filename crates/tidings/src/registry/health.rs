@@ -10,7 +10,6 @@ use tokio::runtime::Handle;
 use super::{Builder, RegisterError, Registration, Registry};
 use crate::driver::{CheckFn, CheckRunner, DriverCommand, LoopProbe, WatchedLoop};
 use tidings_core::records::{Instance, InstanceStatus};
-use tidings_core::view::StopReason;
 
 /// An async function that says whether an instance can serve; see [`Registration::set_check`].
 #[derive(Clone)]
@@ -100,12 +99,12 @@ impl Registration {
     /// ```
     ///
     /// # Errors
-    /// See [`HealthCheckError`]; an earlier check stays.
-    pub fn set_check(&self, check: HealthCheck) -> Result<(), HealthCheckError> {
+    /// See [`RegisterError`]; an earlier check stays.
+    pub fn set_check(&self, check: HealthCheck) -> Result<(), RegisterError> {
         let HealthCheck { check, every, timeout } = check;
         for (what, span) in [("interval", every), ("timeout", timeout)] {
             if span < HealthCheck::SPAN_MIN {
-                return Err(HealthCheckError::TooShort { what, span });
+                return Err(RegisterError::CheckTooShort { what, span, limit: HealthCheck::SPAN_MIN });
             }
         }
         let driver = self.registry.driver();
@@ -118,7 +117,7 @@ impl Registration {
             program: Handle::try_current().ok(),
             member: driver.downgrade(),
         };
-        driver.send(DriverCommand::SetCheck { serial: self.serial, runner }).map_err(HealthCheckError::Stopped)
+        driver.send(DriverCommand::SetCheck { serial: self.serial, runner }).map_err(RegisterError::Stopped)
     }
 }
 
@@ -126,12 +125,12 @@ impl Registry {
     /// Registers an instance together with its check. It is `starting`, and gets no call, until the check has passed.
     ///
     /// # Errors
-    /// See [`RegisterWithCheckError`]; nothing is registered.
+    /// See [`RegisterError`]; nothing is registered.
     pub async fn register_with_check(
         &self,
         mut instance: Instance,
         check: HealthCheck,
-    ) -> Result<Registration, RegisterWithCheckError> {
+    ) -> Result<Registration, RegisterError> {
         if instance.status.is_serving() {
             instance.status = InstanceStatus::Starting;
         }
@@ -140,20 +139,6 @@ impl Registry {
         Ok(registration)
     }
 }
-
-/// Why [`Registry::register_with_check`] has failed.
-#[derive(thiserror::Error)]
-#[non_exhaustive]
-pub enum RegisterWithCheckError {
-    /// The instance was refused.
-    #[error(transparent)]
-    Register(#[from] RegisterError),
-    /// The check was refused.
-    #[error(transparent)]
-    Check(#[from] HealthCheckError),
-}
-
-tidings_core::debug_as_message!(RegisterWithCheckError);
 
 impl Builder {
     /// Whether a watchdog marks this member's instances as critical while the program's tokio runtime stands still;
@@ -186,25 +171,6 @@ impl Builder {
     }
 }
 
-/// Why a check was not set.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum HealthCheckError {
-    /// The interval or the timeout is below [`HealthCheck::SPAN_MIN`].
-    #[error("the {what} of a health check must be at least {:?}, not {span:?}", HealthCheck::SPAN_MIN)]
-    TooShort {
-        /// `interval` or `timeout`.
-        what: &'static str,
-        /// The value that is too short.
-        span: Duration,
-    },
-    /// The member stopped.
-    #[error(transparent)]
-    Stopped(StopReason),
-}
-
-tidings_core::debug_as_message!(HealthCheckError);
-
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicU8, Ordering};
@@ -216,6 +182,7 @@ mod tests {
     use tidings_core::own::RuntimeProgress::{self, Running, StallAnnounced, Stalled};
     use tidings_core::records::InstanceStatus::{self, Critical, Draining, Maintenance, Passing, Starting, Warning};
     use tidings_core::records::limits::META_MAX;
+    use tidings_core::view::StopReason;
 
     const PASS: u8 = 0;
     const FAIL: u8 = 1;

@@ -184,8 +184,7 @@ mod tests {
 
     #[test]
     fn a_whole_tuning_wins_over_the_profile_and_loses_to_a_single_setting() {
-        let mut whole = Profile::Local.tuning();
-        whole.forget_faster = 2;
+        let whole = Profile::Local.tuning();
         let mut expected = whole.clone();
         expected.detector.probe_timeout = ms(600);
         assert_eq!(

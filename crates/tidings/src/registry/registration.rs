@@ -9,9 +9,8 @@ use tokio::sync::{Mutex, oneshot};
 use super::{DrainedInstance, Registry};
 use crate::driver::{DriverCommand, RegistrationRefusal, unix_ms};
 use tidings_core::effect::InputError;
-pub use tidings_core::own::{RegisterError, UpdateError};
+pub use tidings_core::own::RegisterError;
 use tidings_core::records::{Instance, InstanceStatus, Key};
-use tidings_core::view::StopReason;
 
 /// An instance that this member has registered. Dropping the guard withdraws the instance, without waiting.
 ///
@@ -81,8 +80,8 @@ impl Registration {
     /// instance is the same as before, nothing is sent. Concurrent updates are made one after the other.
     ///
     /// # Errors
-    /// See [`UpdateError`]; the instance stays registered as it was.
-    pub async fn update(&self, change: impl FnOnce(&mut Instance)) -> Result<(), UpdateError> {
+    /// See [`RegisterError`]; the instance stays registered as it was.
+    pub async fn update(&self, change: impl FnOnce(&mut Instance)) -> Result<(), RegisterError> {
         let _turn = self.update_lock.lock().await;
         let before = self.instance();
         let mut after = Instance::clone(&before);
@@ -92,13 +91,13 @@ impl Registration {
             return Ok(());
         }
         if after.id != self.id {
-            return Err(UpdateError::IdChanged { before: self.id.clone(), after: after.id });
+            return Err(RegisterError::IdChanged { before: self.id.clone(), after: after.id });
         }
-        after.check().map_err(UpdateError::Invalid)?;
+        after.check().map_err(RegisterError::Invalid)?;
         let after = Arc::new(after);
         let (done, result) = oneshot::channel();
         let command = DriverCommand::Update { serial: self.serial, instance: Arc::clone(&after), done };
-        self.registry.driver().send(command).map_err(UpdateError::Stopped)?;
+        self.registry.driver().send(command).map_err(RegisterError::Stopped)?;
         // The new instance is stored before the driver answers, because the driver most likely makes the change even if
         // the caller stops waiting.
         self.instance.store(after);
@@ -106,7 +105,7 @@ impl Registration {
         if !matches!(result, Ok(Ok(()))) {
             self.instance.store(before);
         }
-        result.map_err(UpdateError::Stopped)?.map_err(|refusal| UpdateError::Refused(self.input_error(refusal)))
+        result.map_err(RegisterError::Stopped)?.map_err(|refusal| RegisterError::Refused(self.input_error(refusal)))
     }
 
     /// Takes the instance out of service without losing a call, while the member and its other instances continue.
@@ -119,9 +118,9 @@ impl Registration {
     ///
     /// # Errors
     /// As for [`update`](Self::update).
-    pub async fn drain(&self, timeout: Duration) -> Result<DrainedInstance, UpdateError> {
+    pub async fn drain(&self, timeout: Duration) -> Result<DrainedInstance, RegisterError> {
         self.update(|instance| instance.status = InstanceStatus::Draining).await?;
-        self.registry.seam().wait_until_confirmed(&self.id, timeout).await.map_err(UpdateError::Stopped)
+        self.registry.seam().wait_until_confirmed(&self.id, timeout).await.map_err(RegisterError::Stopped)
     }
 
     /// Whether another member lists an instance of this service at the same address, as processes do that share a port.
@@ -139,12 +138,12 @@ impl Registration {
     /// Withdraws the instance. When this returns, the withdrawal is being sent to the other members.
     ///
     /// # Errors
-    /// See [`WithdrawError`].
-    pub async fn withdraw(mut self) -> Result<(), WithdrawError> {
+    /// See [`RegisterError`].
+    pub async fn withdraw(mut self) -> Result<(), RegisterError> {
         self.withdraws_on_drop = false;
         let command = |done| DriverCommand::Withdraw { serial: self.serial, key: self.id.clone(), done: Some(done) };
-        let result = self.registry.driver().request(command).await.map_err(WithdrawError::Stopped)?;
-        result.map_err(|refusal| WithdrawError::Refused(self.input_error(refusal)))
+        let result = self.registry.driver().request(command).await.map_err(RegisterError::Stopped)?;
+        result.map_err(|refusal| RegisterError::Refused(self.input_error(refusal)))
     }
 
     /// Drops the guard but keeps the instance registered, until the member leaves or registers an instance with the
@@ -175,19 +174,6 @@ impl Drop for Registration {
         }
     }
 }
-
-/// Why an instance could not be withdrawn.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-pub enum WithdrawError {
-    /// The member has left, and leaving has already withdrawn the instance.
-    #[error(transparent)]
-    Refused(InputError),
-    /// The member stopped.
-    #[error(transparent)]
-    Stopped(StopReason),
-}
-
-tidings_core::debug_as_message!(WithdrawError);
 
 #[cfg(test)]
 mod tests {
@@ -269,9 +255,9 @@ mod tests {
         let a = member("a", &[]).await;
         let registration = soon(a.register(web(80))).await.unwrap();
         let renamed = soon(registration.update(|instance| instance.id = Key::from("other"))).await;
-        assert!(matches!(renamed, Err(UpdateError::IdChanged { .. })));
+        assert!(matches!(renamed, Err(RegisterError::IdChanged { .. })));
         let invalid = soon(registration.update(|instance| instance.service = Arc::from(""))).await;
-        assert!(matches!(invalid, Err(UpdateError::Invalid(_))));
+        assert!(matches!(invalid, Err(RegisterError::Invalid(_))));
         assert_eq!(&*registration.instance().service, "web");
         assert!(a.lookup("web").is_ok());
     }

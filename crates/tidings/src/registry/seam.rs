@@ -4,6 +4,7 @@
 //! and operators' requests are beside the code that they use.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
@@ -137,14 +138,27 @@ impl AgentSeam<'_> {
         Registration::begin(&self, instance).await
     }
 
+    /// Like [`register`](Registry::register), for an instance whose address was taken from a listener. It warns if
+    /// that is on loopback while this member is not.
+    pub async fn register_listening(self, instance: Instance) -> Result<Registration, RegisterError> {
+        let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
+        let member = self.peer().addr;
+        if instance.address.socket_addr().is_some_and(is_loopback) && !is_loopback(member) {
+            tracing::warn!(target: crate::NODE_LOG, "the server of {:?} listens only on loopback, at {}, so it gets no \
+                calls from other machines: let it listen on 0.0.0.0 or {}; if only this machine \
+                calls it, state the host of the instance yourself", instance.service, instance.address, member.ip());
+        }
+        self.register(instance).await
+    }
+
     /// Waits until all members have the current record of this member's instance `id`, and a little longer for calls
     /// that were already sent.
     pub async fn wait_until_confirmed(self, id: &Key, timeout: Duration) -> Result<DrainedInstance, StopReason> {
         drain::wait_until_confirmed(self.driver(), id, timeout).await
     }
 
-    /// Sets what [`failed_checks`](Self::failed_checks) returns for the agent's instances. The function runs on the member's
-    /// thread, and must not wait.
+    /// Sets what [`failed_checks`](Self::failed_checks) returns for the agent's instances. The function runs on
+    /// the member's thread, and must not wait.
     pub fn tell_failed_checks(self, tell: impl Fn(&str) -> Story + Send + Sync + 'static) {
         self.driver().shared().stories.of_instances.get_or_init(|| Box::new(tell));
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::{Drained, LeaveError, Registry};
+use super::{Drained, Registry};
 use crate::NODE_LOG;
 use crate::host::signals::Signals;
 use tidings_core::view::StopReason;
@@ -70,8 +70,8 @@ async fn serve_until<E: Into<Box<dyn Error + Send + Sync>>>(
             Ok(())
         }
         // Other code let the member leave.
-        Err(LeaveError { reason: StopReason::Left }) => Ok(()),
-        Err(LeaveError { reason }) => Err(ServeError::Stopped(reason)),
+        Err(StopReason::Left) => Ok(()),
+        Err(reason) => Err(ServeError::Stopped(reason)),
     }
 }
 
@@ -100,6 +100,7 @@ fn first_signal() -> io::Result<oneshot::Receiver<()>> {
 
 /// Why [`Registry::serve_until_signal`] failed.
 #[derive(thiserror::Error)]
+#[non_exhaustive]
 pub enum ServeError {
     /// The signal handlers could not be installed; the server did not run.
     #[error("cannot catch signals: {0}")]

@@ -1,6 +1,5 @@
 //! Reads watches, events, subscriptions and answers as a [`Stream`].
 
-use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -16,22 +15,7 @@ use crate::messaging::{MemberAnswers, QueryHandler, Subscriber, ValueWatch};
 type NextItem<S> = Pin<Box<dyn Future<Output = Option<(<S as AsyncSource>::Item, S)>> + Send>>;
 
 /// A watch or another source of items as a [`Stream`]. It ends with its source, at the latest when the member stops.
-///
-/// ```
-/// # use tidings::{Instance, Registry};
-/// use futures_util::StreamExt as _;
-///
-/// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
-/// # let registry = Registry::builder("demo", "shop").start().await?;
-/// let mut added = registry.watch("payments").into_stream().map(|diff| diff.added.len());
-/// # let _payments = registry.register(Instance::new("payments", "127.0.0.1:8080")?).await?;
-/// assert_eq!(added.next().await, Some(1));
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// # })?;
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
-#[must_use = "a stream does nothing unless it is polled"]
-pub struct SourceStream<S: AsyncSource>(Option<NextItem<S>>);
+struct SourceStream<S: AsyncSource>(Option<NextItem<S>>);
 
 impl<S: AsyncSource + Send + 'static> SourceStream<S> {
     fn new(mut source: S) -> Self {
@@ -59,19 +43,13 @@ impl<S: AsyncSource + Send + 'static> FusedStream for SourceStream<S> {
     }
 }
 
-impl<S: AsyncSource> fmt::Debug for SourceStream<S> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SourceStream").finish_non_exhaustive()
-    }
-}
-
 // The sources are no streams themselves. If they were, `StreamExt::next` would be called in place of their own `next`
 // wherever a program holds one by value.
 macro_rules! into_stream {
     ($($source:ty),*) => {$(
         impl $source {
-            /// Turns this into a [`Stream`](futures_core::Stream) of its items.
-            pub fn into_stream(self) -> SourceStream<Self> {
+            /// Turns this into a [`Stream`](futures_core::Stream) of its items. It ends when the member stops.
+            pub fn into_stream(self) -> impl FusedStream<Item = <Self as AsyncSource>::Item> + Send + Unpin {
                 SourceStream::new(self)
             }
         }
@@ -82,7 +60,7 @@ into_stream!(ServiceWatch, EventStream, ValueWatch, Subscriber, MemberAnswers, Q
 
 impl<K: AsRef<[u8]> + Clone + Ord + Send + 'static> KeyWatch<K> {
     /// Turns this into a [`Stream`] of its changes.
-    pub fn into_stream(self) -> SourceStream<Self> {
+    pub fn into_stream(self) -> impl FusedStream<Item = <Self as AsyncSource>::Item> + Send + Unpin {
         SourceStream::new(self)
     }
 }

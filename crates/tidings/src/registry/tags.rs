@@ -1,5 +1,6 @@
 //! Sets and changes the tags of a member.
 
+use super::seam::AgentSeam;
 use super::{Builder, Registry};
 use crate::driver::DriverCommand;
 use tidings_core::effect::InputError;
@@ -36,16 +37,6 @@ impl Registry {
         members.iter().find(|member| member.peer.id == self.id()).map(|own| own.tags.clone()).unwrap_or_default()
     }
 
-    /// Replaces all tags of this member. If they differ from the present ones, every member gets an
-    /// [`Event::MemberChanged`](crate::Event::MemberChanged). Changes are not saved: a restart begins with
-    /// [`Builder::tags`].
-    ///
-    /// # Errors
-    /// See [`ChangeTagsError`].
-    pub async fn set_tags(&self, tags: MemberTags) -> Result<(), ChangeTagsError> {
-        self.edit_tags(TagEdit::Replace(tags)).await.map(drop)
-    }
-
     /// Adds a tag or replaces its value. See [`change_tags`](Self::change_tags).
     ///
     /// # Errors
@@ -54,16 +45,10 @@ impl Registry {
         self.change_tags(MemberTags::new([(key, value)])?, Vec::new()).await
     }
 
-    /// Removes a tag, if the member has it. See [`change_tags`](Self::change_tags).
-    ///
-    /// # Errors
-    /// See [`ChangeTagsError`].
-    pub async fn remove_tag(&self, key: &str) -> Result<MemberTags, ChangeTagsError> {
-        self.change_tags(MemberTags::default(), vec![key.to_owned()]).await
-    }
-
     /// Sets some tags and removes others in one step, and returns all tags. Tags that are not named stay, also those
-    /// that another task sets at the same time. Otherwise like [`set_tags`](Self::set_tags).
+    /// that another task sets at the same time. If the tags differ from the present ones, every member gets an
+    /// [`Event::MemberChanged`](crate::Event::MemberChanged). Changes are not saved: a restart begins with
+    /// [`Builder::tags`].
     ///
     /// # Errors
     /// See [`ChangeTagsError`].
@@ -73,6 +58,13 @@ impl Registry {
 
     async fn edit_tags(&self, edit: TagEdit) -> Result<MemberTags, ChangeTagsError> {
         self.driver().request(|done| DriverCommand::Tags(edit, done)).await.map_err(ChangeTagsError::Stopped)?
+    }
+}
+
+impl AgentSeam<'_> {
+    /// Replaces all tags of this member.
+    pub async fn set_tags(self, tags: MemberTags) -> Result<(), ChangeTagsError> {
+        self.edit_tags(TagEdit::Replace(tags)).await.map(drop)
     }
 }
 
@@ -131,9 +123,9 @@ mod tests {
         assert_eq!(next().await, "up role=db");
         soon(b.set_tag("rack", "b7")).await.unwrap();
         assert_eq!(next().await, "changed rack=b7,role=db");
-        soon(b.remove_tag("role")).await.unwrap();
+        soon(b.change_tags(MemberTags::default(), vec!["role".to_owned()])).await.unwrap();
         assert_eq!(next().await, "changed rack=b7");
-        soon(b.set_tags("x=".parse().unwrap())).await.unwrap();
+        soon(b.seam().set_tags("x=".parse().unwrap())).await.unwrap();
         assert_eq!(next().await, "changed x=");
     }
 
@@ -145,7 +137,7 @@ mod tests {
         assert_eq!(error, ChangeTagsError::Invalid(TagError::TooLong { bytes: 308, limit: 300 }));
         assert_eq!(a.tags().to_string(), "x=1,y=2");
         soon(a.leave()).await.unwrap();
-        assert_eq!(soon(a.remove_tag("x")).await, Err(ChangeTagsError::Stopped(StopReason::Left)));
+        assert_eq!(soon(a.set_tag("x", "y")).await, Err(ChangeTagsError::Stopped(StopReason::Left)));
     }
 
     #[tokio::test]

@@ -11,6 +11,20 @@ use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Diff, Service, Status, StopReason, ViewReader};
 
 /// Watches the changes of one service. A slow reader may miss intermediate states, but never the latest one.
+///
+/// ```
+/// # use tidings::{Instance, Registry};
+/// use futures_util::StreamExt as _;
+///
+/// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+/// # let registry = Registry::builder("demo", "shop").start().await?;
+/// let mut added = registry.watch("payments").into_stream().map(|diff| diff.added.len());
+/// # let _payments = registry.register(Instance::new("payments", "127.0.0.1:8080")?).await?;
+/// assert_eq!(added.next().await, Some(1));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// # })?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
 pub struct ServiceWatch {
     shared: Arc<SharedDriverState>,
@@ -158,6 +172,19 @@ pub struct Lagged(pub u64);
 mod tests {
     use super::*;
     use crate::registry::fixture::{member, soon, web};
+
+    #[tokio::test]
+    async fn members_services_and_events_can_be_serialised() {
+        let a = member("a", &[]).await;
+        let mut events = a.events();
+        let _web = soon(a.register(web(80))).await.unwrap();
+        let service = serde_json::json!(a.lookup("web").unwrap());
+        let first = &service["instances"][0];
+        assert!(first["is_healthy"] == true && first["instance"]["address"]["port"] == 80, "{service}");
+        assert_eq!((&first["member"]["name"], &first["member"]["state"]), (&"a".into(), &"reachable".into()));
+        let all: Vec<_> = std::iter::from_fn(|| events.try_next()).map(|one| serde_json::json!(one.unwrap())).collect();
+        assert!(all.iter().any(|event| event["service_up"]["instance"] == first["instance"]), "{all:?}");
+    }
 
     #[tokio::test]
     async fn a_slow_watch_misses_states_but_not_the_last() {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::run::SingleRetrySettings;
 use super::{Balancer, Call, InstancePicker, Picker, Selector, ServiceClient};
 use crate::{NODE_LOG, Registry};
 
@@ -69,8 +70,7 @@ impl<P: InstancePicker> ServiceClient<P> {
         if deadline.is_zero() {
             tracing::warn!(target: NODE_LOG, "with a deadline of zero, every call times out; set a longer one");
         }
-        let failover = self.retry_settings().with_deadline(deadline);
-        self.retrying(failover)
+        self.retrying(SingleRetrySettings { deadline: Some(deadline), tries_max: None })
     }
 
     /// Sets how many further instances a call may try after the first, 0 to 7. The default is 2. A higher number counts
@@ -80,7 +80,6 @@ impl<P: InstancePicker> ServiceClient<P> {
         if retries > RETRIES_MAX {
             tracing::warn!(target: NODE_LOG, "retries must be 0 to {RETRIES_MAX}, not {retries}; using {RETRIES_MAX}");
         }
-        let failover = self.retry_settings().with_tries_max(1 + retries.min(RETRIES_MAX));
-        self.retrying(failover)
+        self.retrying(SingleRetrySettings { deadline: None, tries_max: Some(1 + retries.min(RETRIES_MAX)) })
     }
 }

@@ -142,6 +142,7 @@ impl Candidate {
     }
 
     /// Why the instance is ejected; `None` if it is not.
+    #[doc(hidden)]
     pub fn ejected(&self) -> Option<Cause> {
         self.call_stats.is_ejected().then(|| Cause::of(&self.call_stats))
     }

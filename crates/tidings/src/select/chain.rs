@@ -10,6 +10,7 @@ use super::{Call, InstancePicker, Pick, Picker};
 
 /// When a source in a [`Chain`] is used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum When {
     /// The source is used while the first source cannot know the instances, because its member has not joined, is
     /// isolated, or has stopped. Once the first source is ready, its answer counts, even if it has no instance. This

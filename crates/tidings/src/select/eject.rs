@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use super::error::SettingError;
 use tidings_core::view::{ViewControl, ViewReader};
 
 use super::candidate::{CallStats, Candidate, LATENCY_DECAY_NANOS};
@@ -121,30 +122,6 @@ impl SuccessRate {
     }
 }
 
-/// A setting of [`Ejection`] is invalid.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-pub enum EjectionError {
-    /// A percentage is above 100.
-    #[error("{what} must be 0 to 100 percent, not {percent}")]
-    Percent {
-        /// The name of the setting.
-        what: &'static str,
-        /// The value of the setting, in percent.
-        percent: u32,
-    },
-    /// A duration is zero.
-    #[error("{what} must be more than zero")]
-    Zero {
-        /// The name of the setting.
-        what: &'static str,
-    },
-    /// [`SuccessRate::deviations`] is negative, infinite or not a number.
-    #[error("deviations must be a finite number of at least 0")]
-    Deviations,
-}
-
-tidings_core::debug_as_message!(EjectionError);
-
 impl Ejection {
     /// Settings that never eject an instance.
     pub fn never() -> Self {
@@ -217,22 +194,22 @@ impl Ejection {
     /// Checks that the settings are valid.
     ///
     /// # Errors
-    /// The first invalid setting, see [`EjectionError`].
-    pub fn check(&self) -> Result<(), EjectionError> {
+    /// The first invalid setting, see [`SettingError`].
+    pub fn check(&self) -> Result<(), SettingError> {
         let shares = [
             ("percent_max", self.percent_max),
             ("refused_percent_max", self.refused_percent_max),
             ("panic_percent", self.panic_percent),
         ];
         if let Some((what, percent)) = shares.into_iter().find(|(_, percent)| *percent > 100) {
-            return Err(EjectionError::Percent { what, percent });
+            return Err(SettingError::Percent { what, percent });
         }
         let times = [("interval", self.interval), ("base", self.base)];
         if let Some((what, _)) = times.into_iter().find(|(_, time)| time.is_zero()) {
-            return Err(EjectionError::Zero { what });
+            return Err(SettingError::Zero { what });
         }
         match &self.success_rate {
-            Some(rate) if !(rate.deviations.is_finite() && rate.deviations >= 0.0) => Err(EjectionError::Deviations),
+            Some(rate) if !(rate.deviations.is_finite() && rate.deviations >= 0.0) => Err(SettingError::Deviations),
             _ => Ok(()),
         }
     }
@@ -240,6 +217,7 @@ impl Ejection {
 
 /// Why an instance is ejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Cause {
     /// The instance failed several calls in a row, or left them unanswered while other instances answered.
     Failures,

@@ -3,13 +3,13 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::eject::Cause;
 use super::selector::{Mismatch, Selector};
-use tidings_core::records::Key;
+use tidings_core::records::{InstanceError, Key};
 use tidings_core::view::{LookupError, Service, ServiceInstance, StopReason, UnhealthyReason};
 
 /// Why there was no instance to call.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PickError {
     /// No instance of the service is known.
     #[error("no service {name:?} is known")]
@@ -51,13 +51,12 @@ tidings_core::debug_as_message!(PickError);
 
 /// Why an instance gets no call.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum ExclusionReason {
+#[non_exhaustive]
+pub(crate) enum ExclusionReason {
     /// The instance is not healthy, because of its own status or the state of its member.
     Out(UnhealthyReason),
     /// The selector rejects the instance.
     NotSelected(Mismatch),
-    /// The instance is ejected, because calls to it failed.
-    Ejected(Cause),
 }
 
 impl fmt::Display for ExclusionReason {
@@ -66,27 +65,26 @@ impl fmt::Display for ExclusionReason {
             Self::Out(UnhealthyReason::Status(status)) => write!(f, "it is {status}"),
             Self::Out(UnhealthyReason::Member(state)) => write!(f, "its member is {state}"),
             Self::Out(UnhealthyReason::Loopback) => f.write_str("it is on the loopback address of another machine"),
+            Self::Out(_) => f.write_str("it is not healthy"),
             Self::NotSelected(miss) => miss.fmt(f),
-            Self::Ejected(cause) => write!(f, "ejected for {cause}"),
         }
     }
 }
 
-/// Why none of the known instances of a service can be called.
+/// Why none of the known instances of a service can be called. Its text has the reason for each of the first ones.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ExcludedInstances {
     /// The service's name.
     pub name: Arc<str>,
     /// How many instances of the service are known.
     pub known: usize,
     /// The ids of instances that get no call, and why. At most [`Self::LISTED_MAX`] are listed.
-    pub out: Vec<(Key, ExclusionReason)>,
+    pub(super) out: Vec<(Key, ExclusionReason)>,
 }
 
 impl ExcludedInstances {
     /// Maximum number of instances in [`out`](Self::out). Further ones are left out.
-    pub const LISTED_MAX: usize = 16;
+    pub(super) const LISTED_MAX: usize = 16;
 
     /// Lists the instances of the service that get no call, each with the reason.
     pub(super) fn of(service: &Service, selector: &Selector) -> Self {
@@ -131,10 +129,53 @@ impl From<LookupError> for PickError {
             LookupError::NoHealthy { name, known } => {
                 Self::NoHealthy(Box::new(ExcludedInstances { name: name.into(), known, out: Vec::new() }))
             }
-            LookupError::NotReady => Self::NotReady,
             LookupError::Alone => Self::Alone,
             LookupError::Isolated => Self::Isolated,
             LookupError::Stopped(reason) => Self::Stopped(reason),
+            _ => Self::NotReady,
         }
     }
 }
+
+/// A setting of a client, or of one of its parts, is invalid.
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum SettingError {
+    /// The number of attempts is 0, or more than a call can remember.
+    #[error("tries_max must be 1 to {limit}, not {tries}", limit = super::Call::TRIES_MAX)]
+    Tries {
+        /// The invalid number of tries.
+        tries: usize,
+    },
+    /// A duration is zero.
+    #[error("{what} must be more than zero")]
+    Zero {
+        /// The name of the setting.
+        what: &'static str,
+    },
+    /// A percentage is above 100.
+    #[error("{what} must be 0 to 100 percent, not {percent}")]
+    Percent {
+        /// The name of the setting.
+        what: &'static str,
+        /// The value of the setting, in percent.
+        percent: u32,
+    },
+    /// [`SuccessRate::deviations`](super::SuccessRate::deviations) is negative, infinite or not a number.
+    #[error("deviations must be a finite number of at least 0")]
+    Deviations,
+    /// No balancer has this name.
+    #[error("unknown balancer {name:?}; known are {}", super::balance::NAMES.join(", "))]
+    Balancer {
+        /// The unknown name.
+        name: String,
+    },
+    /// The name of a service breaks a rule.
+    #[error(transparent)]
+    Name(#[from] InstanceError),
+    /// The target of a [`ResolvedService`](super::names::ResolvedService) cannot be parsed.
+    #[error("{0}")]
+    Target(String),
+}
+
+tidings_core::debug_as_message!(SettingError);

@@ -8,7 +8,7 @@ use http_body::Body;
 use http_body_util::Full;
 use tokio::time::Instant;
 
-use super::failover::GiveUp;
+use super::failover::NoRetryReason;
 use super::http_rules::{is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use super::read_ahead::ReadAhead;
 use super::request_body::{AttemptBody, Boxed, SharedRequestBody, boxed};
@@ -44,7 +44,7 @@ impl Payload {
         let began = Instant::now();
         let deadline = call.deadline().or(service.retry_settings().deadline);
         let Some(whole) = within(deadline, ReadAhead::whole(body)).await else {
-            return Err(CallError::Failed { tries: 0, why: GiveUp::Deadline.into(), last: None });
+            return Err(CallError::Failed { tries: 0, why: NoRetryReason::Deadline, last: None });
         };
         *call = call.clone().with_idempotent(whole.is_ok());
         if let Some(deadline) = deadline {

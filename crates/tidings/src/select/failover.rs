@@ -9,6 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use super::Call;
+use super::error::PickError;
+use super::error::SettingError;
 use super::outcome::Outcome;
 use tidings_core::time::Time;
 
@@ -35,7 +37,7 @@ pub struct Failover {
     /// Maximum time for one try. A try that takes longer counts as failed. Default: no limit.
     pub per_try: Option<Duration>,
     /// How long to wait between two tries.
-    pub backoff: Backoff,
+    pub(crate) backoff: Backoff,
     /// Hedging: if there is no answer after this time, a second instance gets the same call, and the first answer wins.
     /// Applies only to calls that may be made twice. Default: never.
     pub hedge_after: Option<Duration>,
@@ -45,7 +47,7 @@ pub struct Failover {
 /// keeps callers that failed together from retrying together.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct Backoff {
+pub(crate) struct Backoff {
     /// Longest wait before the second try. After a refused connection there is no wait: that instance did nothing, and
     /// another one gets the call.
     pub first: Duration,
@@ -64,31 +66,6 @@ impl Default for Failover {
         Self { tries_max: 3, deadline: None, per_try: None, backoff: Backoff::default(), hedge_after: None }
     }
 }
-
-/// A setting of [`Failover`] or [`Budget`] is invalid.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-pub enum FailoverError {
-    /// The number of attempts is 0, or more than a call can remember.
-    #[error("tries_max must be 1 to {limit}, not {tries}", limit = Call::TRIES_MAX)]
-    Tries {
-        /// The invalid number of tries.
-        tries: usize,
-    },
-    /// A duration is zero.
-    #[error("{what} must be more than zero")]
-    Zero {
-        /// The name of the setting.
-        what: &'static str,
-    },
-    /// The retry budget is more than 100 percent of the calls.
-    #[error("the retry budget must be 0 to 100 percent, not {percent}")]
-    Percent {
-        /// The invalid percentage.
-        percent: u32,
-    },
-}
-
-tidings_core::debug_as_message!(FailoverError);
 
 impl Failover {
     /// Settings for a single try. Use them for calls that must never reach a second instance.
@@ -117,7 +94,8 @@ impl Failover {
         self
     }
 
-    /// Sets [`backoff`](Self::backoff): `first` is the longest wait before the second try, `max` before any try.
+    /// Sets the longest wait before the second try (default 25 ms), and before any try (1 s). Each wait is a random
+    /// part of a limit that doubles with each try. After a refused connection there is no wait.
     #[must_use]
     pub fn with_backoff(mut self, first: Duration, max: Duration) -> Self {
         self.backoff = Backoff { first, max };
@@ -134,14 +112,14 @@ impl Failover {
     /// Checks that the settings are valid.
     ///
     /// # Errors
-    /// The first invalid setting, see [`FailoverError`].
-    pub fn check(&self) -> Result<(), FailoverError> {
+    /// The first invalid setting, see [`SettingError`].
+    pub fn check(&self) -> Result<(), SettingError> {
         if !(1..=Call::TRIES_MAX).contains(&self.tries_max) {
-            return Err(FailoverError::Tries { tries: self.tries_max });
+            return Err(SettingError::Tries { tries: self.tries_max });
         }
         let times = [("deadline", self.deadline), ("per_try", self.per_try), ("hedge_after", self.hedge_after)];
         match times.into_iter().find(|(_, time)| *time == Some(Duration::ZERO)) {
-            Some((what, _)) => Err(FailoverError::Zero { what }),
+            Some((what, _)) => Err(SettingError::Zero { what }),
             None => Ok(()),
         }
     }
@@ -174,17 +152,18 @@ pub(crate) struct Tries {
 }
 
 /// What to do after a try failed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum RetryDecision {
     /// Wait this long, then try another instance.
     TryAfter(Duration),
     /// Return the error to the caller.
-    GiveUp(GiveUp),
+    GiveUp(NoRetryReason),
 }
 
 /// Why a call is not tried again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum GiveUp {
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum NoRetryReason {
     /// The call may have had an effect, and must not be made twice.
     #[error("the call must not be made twice")]
     NotRepeatable,
@@ -197,6 +176,9 @@ pub enum GiveUp {
     /// The retry budget is used up, because too many calls were tried again.
     #[error("the retry budget is used up")]
     Budget,
+    /// There was no other instance to try.
+    #[error(transparent)]
+    NoInstance(#[from] PickError),
 }
 
 /// Longest wait before a call looks for an instance again. The call notices a new instance with this delay at most.
@@ -223,11 +205,11 @@ impl Tries {
     pub(crate) fn next(&mut self, outcome: Outcome, budget: &Budget, now: Time, random: u64) -> RetryDecision {
         self.was_never_received &= outcome == Outcome::Refused;
         if !self.call.is_idempotent() && !outcome.did_nothing() {
-            return RetryDecision::GiveUp(GiveUp::NotRepeatable);
+            return RetryDecision::GiveUp(NoRetryReason::NotRepeatable);
         }
         let wait = if self.call.tries() >= self.failover.tries_max {
             if !self.may_wait() {
-                return RetryDecision::GiveUp(GiveUp::Tries);
+                return RetryDecision::GiveUp(NoRetryReason::Tries);
             }
             self.until_ready(random)
         } else if outcome == Outcome::Refused {
@@ -236,11 +218,11 @@ impl Tries {
             self.backoff(random)
         };
         if self.time_left(now).is_some_and(|left| left <= wait) {
-            return RetryDecision::GiveUp(GiveUp::Deadline);
+            return RetryDecision::GiveUp(NoRetryReason::Deadline);
         }
         // A refused connection costs no budget, because the call put no load on an instance. gRPC does the same.
         if outcome != Outcome::Refused && !budget.withdraw(now) {
-            return RetryDecision::GiveUp(GiveUp::Budget);
+            return RetryDecision::GiveUp(NoRetryReason::Budget);
         }
         RetryDecision::TryAfter(wait)
     }
@@ -342,10 +324,10 @@ impl Budget {
     /// A budget of `percent` of the calls, plus `per_second` tries a second.
     ///
     /// # Errors
-    /// [`FailoverError::Percent`] if `percent` is above 100.
-    pub fn new(percent: u32, per_second: u32) -> Result<Self, FailoverError> {
+    /// [`SettingError::Percent`] if `percent` is above 100.
+    pub fn new(percent: u32, per_second: u32) -> Result<Self, SettingError> {
         if percent > 100 {
-            return Err(FailoverError::Percent { percent });
+            return Err(SettingError::Percent { what: "the retry budget", percent });
         }
         let per_second = u64::from(per_second) * TRY_COST;
         Ok(Self {
@@ -429,7 +411,10 @@ mod tests {
     fn what_must_not_be_made_twice_is_tried_again_only_if_nothing_was_done() {
         let budget = Budget::default();
         let mut once = tries(&Failover::default(), Call::new(), &budget);
-        assert_eq!(once.next(Outcome::Failed, &budget, at(1), HALF), RetryDecision::GiveUp(GiveUp::NotRepeatable));
+        assert_eq!(
+            once.next(Outcome::Failed, &budget, at(1), HALF),
+            RetryDecision::GiveUp(NoRetryReason::NotRepeatable)
+        );
         assert_eq!(once.next(Outcome::Refused, &budget, at(1), HALF), RetryDecision::TryAfter(Duration::ZERO));
         assert!(matches!(once.next(Outcome::TurnedAway, &budget, at(1), HALF), RetryDecision::TryAfter(_)));
         assert_eq!(once.hedge_after(), None);
@@ -440,7 +425,7 @@ mod tests {
         let budget = Budget::default();
         let patient = Failover::single_try().with_deadline(Duration::from_secs(2));
         let next = |outcome| tries(&patient, Call::new(), &budget).next(outcome, &budget, at(1), HALF);
-        assert_eq!(next(Outcome::TurnedAway), RetryDecision::GiveUp(GiveUp::Tries));
+        assert_eq!(next(Outcome::TurnedAway), RetryDecision::GiveUp(NoRetryReason::Tries));
         assert!(matches!(next(Outcome::Refused), RetryDecision::TryAfter(_)));
     }
 
@@ -467,11 +452,14 @@ mod tests {
         let failover = Failover { deadline: Some(Duration::from_millis(100)), tries_max: 2, ..Failover::default() };
         let mut tries = tries(&failover, Call::new().idempotent(), &budget);
         assert_eq!(tries.try_for(at(40)), Some(Duration::from_millis(60)));
-        assert_eq!(tries.next(Outcome::Refused, &budget, at(100), 0), RetryDecision::GiveUp(GiveUp::Deadline));
+        assert_eq!(tries.next(Outcome::Refused, &budget, at(100), 0), RetryDecision::GiveUp(NoRetryReason::Deadline));
         // If the wait would end after the deadline, the call gives up at once.
-        assert_eq!(tries.next(Outcome::Failed, &budget, at(80), u64::MAX), RetryDecision::GiveUp(GiveUp::Deadline));
+        assert_eq!(
+            tries.next(Outcome::Failed, &budget, at(80), u64::MAX),
+            RetryDecision::GiveUp(NoRetryReason::Deadline)
+        );
         tries.trying(2);
-        assert_eq!(tries.next(Outcome::Refused, &budget, at(50), 0), RetryDecision::GiveUp(GiveUp::Tries));
+        assert_eq!(tries.next(Outcome::Refused, &budget, at(50), 0), RetryDecision::GiveUp(NoRetryReason::Tries));
         let per_try = Failover { per_try: Some(Duration::from_millis(10)), ..failover };
         let tries = per_try.begin(Call::new(), &budget, at(0));
         assert_eq!([at(0), at(95)].map(|now| tries.try_for(now).unwrap().as_millis()), [10, 5]);
@@ -521,10 +509,10 @@ mod tests {
     #[test]
     fn settings_that_make_no_sense_are_refused() {
         let tries = |tries_max| Failover { tries_max, ..Failover::default() }.check();
-        assert_eq!(tries(0), Err(FailoverError::Tries { tries: 0 }));
+        assert_eq!(tries(0), Err(SettingError::Tries { tries: 0 }));
         assert_eq!(tries(9).unwrap_err().to_string(), "tries_max must be 1 to 8, not 9");
         let zero = Failover { per_try: Some(Duration::ZERO), ..Failover::default() };
-        assert_eq!(zero.check(), Err(FailoverError::Zero { what: "per_try" }));
+        assert_eq!(zero.check(), Err(SettingError::Zero { what: "per_try" }));
         assert!(Budget::new(101, 0).is_err());
         assert!(Failover::single_try().check().is_ok());
     }

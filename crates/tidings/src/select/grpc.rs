@@ -13,9 +13,9 @@ use tonic::Status;
 use tonic::body::Body;
 use tower::Service;
 
-use super::failover::GiveUp;
+use super::failover::NoRetryReason;
 use super::http::HttpClient;
-use super::run::{CallError, NoRetryReason, ServiceClient};
+use super::run::{CallError, ServiceClient};
 use super::{Call, InstancePicker, Picker};
 
 /// A channel for generated clients: `GreeterClient::new(channel)`. It is always ready. Clones share their connections.
@@ -126,8 +126,9 @@ fn timeout(headers: &HeaderMap) -> Option<Duration> {
 /// The gRPC status for a call that no instance answered.
 fn status(error: &CallError<ClientError>) -> Status {
     match error {
-        CallError::Failed { why: NoRetryReason::GaveUp(GiveUp::Deadline), .. }
-        | CallError::Failed { last: None, .. } => Status::deadline_exceeded(error.to_string()),
+        CallError::Failed { why: NoRetryReason::Deadline, .. } | CallError::Failed { last: None, .. } => {
+            Status::deadline_exceeded(error.to_string())
+        }
         CallError::Failed { last: Some(last), .. } | CallError::Rejected(last) => {
             Status::unavailable(format!("{error}: {last}"))
         }

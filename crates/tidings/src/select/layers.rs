@@ -143,6 +143,7 @@ impl<S, F: Clone> Layer<S> for DrainLayer<F> {
 
 /// A service that rejects requests while the member drains; see [`DrainLayer`].
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct DrainService<S, F> {
     inner: S,
     gate: Gate,

@@ -67,14 +67,13 @@ mod tests;
 #[doc(no_inline)]
 pub use self::balance::{Balancer, BalancerContext, SlowStart, Subset};
 pub use self::candidate::{Candidate, InstanceRef};
-pub use self::eject::{Cause, Ejection, EjectionError, EjectionStats, SuccessRate};
-pub use self::error::{ExcludedInstances, ExclusionReason, PickError};
+pub use self::eject::{Ejection, SuccessRate};
+pub use self::error::{ExcludedInstances, PickError, SettingError};
 #[doc(no_inline)]
 pub use self::filter::Filter;
 pub use self::hash::key_hash;
 pub use self::pick::Pick;
 pub use self::picker::{InstancePicker, Picker};
-pub use self::run::NoRetryReason;
-pub use self::selector::{Mismatch, zone_of};
+pub use self::selector::zone_of;
 #[doc(no_inline)]
 pub use crate::{Call, CallError, Failure, Outcome, Selector, ServiceClient};

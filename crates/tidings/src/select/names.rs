@@ -10,10 +10,11 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
+use super::SettingError;
 use super::discovery::{Discovery, InMemory};
 use crate::net::target::Target;
 use tidings_core::collect::CollectTree as _;
-use tidings_core::records::{Instance, InstanceError, Key, check_name};
+use tidings_core::records::{Instance, Key, check_name};
 use tidings_core::view::ViewReader;
 
 /// Time between two resolutions of a name.
@@ -34,12 +35,12 @@ pub struct ResolvedService {
 }
 
 impl ResolvedService {
-    /// Follows a target such as `dns:payments.example:8080`, see [`Target`]. It is resolved at once, and then every
-    /// [`RESOLVE_EVERY`]. Must be called within a tokio runtime.
+    /// Follows a target such as `dns:payments.example:8080`, written as for [`join`](crate::Builder::join). It is
+    /// resolved at once, and then every [`RESOLVE_EVERY`]. Must be called within a tokio runtime.
     ///
     /// # Errors
-    /// See [`InstanceError`]: the name of the service is invalid.
-    pub fn follow(service: &str, target: Target) -> Result<Self, InstanceError> {
+    /// The name of the service or the target is invalid.
+    pub fn follow(service: &str, target: &str) -> Result<Self, SettingError> {
         Self::follow_every(service, target, RESOLVE_EVERY)
     }
 
@@ -47,8 +48,9 @@ impl ResolvedService {
     ///
     /// # Errors
     /// As for [`follow`](Self::follow).
-    pub fn follow_every(service: &str, target: Target, every: Duration) -> Result<Self, InstanceError> {
+    pub fn follow_every(service: &str, target: &str, every: Duration) -> Result<Self, SettingError> {
         check_name("service name", service)?;
+        let target = target.parse::<Target>().map_err(|error| SettingError::Target(error.to_string()))?;
         let found = InMemory::new();
         let failures = Arc::new(AtomicU64::new(0));
         let task = tokio::spawn(resolve(Arc::from(service), target, every, found.clone(), Arc::clone(&failures)));
@@ -121,8 +123,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let path = dir.path().join("list");
         std::fs::write(&path, "127.0.0.1:80\n127.0.0.1:81\n").expect("it is written");
-        let target = format!("file:{}", path.display()).parse().expect("a target");
-        let names = ResolvedService::follow_every("web", target, Duration::from_millis(1)).expect("a valid name");
+        let target = format!("file:{}", path.display());
+        let names = ResolvedService::follow_every("web", &target, Duration::from_millis(1)).expect("a valid name");
         until(&names, &["127.0.0.1:80", "127.0.0.1:81"]).await;
         std::fs::write(dir.path().join("new"), "127.0.0.1:81\n127.0.0.1:82\n").expect("it is written");
         std::fs::rename(dir.path().join("new"), &path).expect("it is replaced");
@@ -131,6 +133,6 @@ mod tests {
         let failures = names.failures();
         eventually("the file is missed", async || names.failures() > failures).await;
         until(&names, &["127.0.0.1:81", "127.0.0.1:82"]).await;
-        assert!(ResolvedService::follow("", "127.0.0.1:1".parse().unwrap()).is_err());
+        assert!(ResolvedService::follow("", "127.0.0.1:1").is_err());
     }
 }

@@ -14,7 +14,8 @@ use super::call::{ANY_CALL, Call};
 use super::candidate::{Candidate, InstanceRef};
 use super::candidate_set::{CandidateSet, ServiceSnapshot};
 use super::clock::Clock;
-use super::eject::{Admission, Ejection, EjectionError, EjectionStats, Ejector};
+use super::eject::{Admission, Ejection, EjectionStats, Ejector};
+use super::error::SettingError;
 use super::error::{PickError, no_instance_error};
 use super::hash::{SCRAMBLE_STEP, scramble};
 use super::pick::{Pick, TimeSource};
@@ -147,8 +148,8 @@ impl Picker {
     /// Sets when failing instances are ejected.
     ///
     /// # Errors
-    /// See [`EjectionError`]. The picker is consumed, as by every `with_` method.
-    pub fn with_ejection(mut self, ejection: Ejection) -> Result<Self, EjectionError> {
+    /// See [`SettingError`]. The picker is consumed, as by every `with_` method.
+    pub fn with_ejection(mut self, ejection: Ejection) -> Result<Self, SettingError> {
         ejection.check()?;
         self.ejector = Arc::new(Ejector::new(ejection, self.reader.clone(), Arc::clone(&self.name)));
         Ok(self.without_candidates())
@@ -334,6 +335,7 @@ impl Picker {
     }
 
     /// Counters of the picker's ejections. They leave out calls with a key that ignore the picker's zones or subset.
+    #[doc(hidden)]
     pub fn stats(&self) -> EjectionStats {
         self.ejector.stats()
     }

@@ -12,7 +12,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::candidate::Candidate;
 use super::error::PickError;
-use super::failover::{Budget, Failover, FailoverError, GiveUp, RetryDecision, Tries};
+use super::error::SettingError;
+use super::failover::{Budget, Failover, NoRetryReason, RetryDecision, Tries};
 use super::moving::replacement;
 use super::outcome::Outcome;
 use super::{Call, InstancePicker, Pick, Picker};
@@ -56,6 +57,7 @@ impl<E: Error + 'static> Failure<E> {
 
 /// Why a call failed.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum CallError<E> {
     /// There was no instance to call.
     #[error(transparent)]
@@ -83,17 +85,6 @@ impl<E: std::fmt::Debug> std::fmt::Debug for CallError<E> {
             Self::NoInstance(_) | Self::Failed { last: None, .. } => write!(f, "{self}"),
         }
     }
-}
-
-/// Why no further instance was tried.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum NoRetryReason {
-    /// The settings, the deadline or the retry budget did not allow another try.
-    #[error(transparent)]
-    GaveUp(#[from] GiveUp),
-    /// There was no other instance to try.
-    #[error(transparent)]
-    NoInstance(#[from] PickError),
 }
 
 /// A client for one service. Each call goes to an instance, and to another one if that fails. Clones are cheap. They
@@ -126,13 +117,21 @@ pub struct ServiceClient<P = Picker> {
     picker: Arc<P>,
     budget: Arc<Budget>,
     failover: Failover,
+    single: SingleRetrySettings,
     origin: Instant,
+}
+
+/// The settings that have a method of their own.
+#[derive(Clone, Copy, Default, Debug)]
+pub(super) struct SingleRetrySettings {
+    pub(super) deadline: Option<Duration>,
+    pub(super) tries_max: Option<usize>,
 }
 
 impl<P> Clone for ServiceClient<P> {
     fn clone(&self) -> Self {
         let (picker, budget) = (Arc::clone(&self.picker), Arc::clone(&self.budget));
-        Self { picker, budget, failover: self.failover, origin: self.origin }
+        Self { picker, budget, ..*self }
     }
 }
 
@@ -140,23 +139,35 @@ impl<P: InstancePicker> ServiceClient<P> {
     /// A client for the service of this picker, or of a chain of pickers, with the default [`Failover`] and [`Budget`].
     pub fn new(picker: P) -> Self {
         let (picker, budget) = (Arc::new(picker), Arc::default());
-        Self { picker, budget, failover: Failover::default(), origin: Instant::now() }
+        Self {
+            picker,
+            budget,
+            failover: Failover::default(),
+            single: SingleRetrySettings::default(),
+            origin: Instant::now(),
+        }
     }
 
-    /// Sets how calls are retried. Existing clones keep their settings. This replaces what
-    /// [`with_deadline`](Self::with_deadline) and [`with_retries`](Self::with_retries) have set, so call it first.
+    /// Sets how calls are retried. Existing clones keep their settings. [`with_deadline`](Self::with_deadline) and
+    /// [`with_retries`](Self::with_retries) win over it, whatever the order of the calls.
     ///
     /// # Errors
-    /// See [`FailoverError`].
-    pub fn with_failover(self, failover: Failover) -> Result<Self, FailoverError> {
+    /// See [`SettingError`].
+    pub fn with_failover(self, failover: Failover) -> Result<Self, SettingError> {
         failover.check()?;
-        if self.failover.deadline.is_some() && failover.deadline.is_none() {
-            tracing::warn!(target: crate::NODE_LOG, "with_failover removes the deadline; call with_deadline after it");
-        }
-        Ok(self.retrying(failover))
+        let single = self.single;
+        Ok(Self { failover, ..self }.retrying(single))
     }
 
-    pub(super) fn retrying(self, failover: Failover) -> Self {
+    /// Adds these settings to the earlier ones.
+    pub(super) fn retrying(self, added: SingleRetrySettings) -> Self {
+        let single = SingleRetrySettings {
+            deadline: added.deadline.or(self.single.deadline),
+            tries_max: added.tries_max.or(self.single.tries_max),
+        };
+        let mut failover = self.failover;
+        failover.deadline = single.deadline.or(failover.deadline);
+        failover.tries_max = single.tries_max.unwrap_or(failover.tries_max);
         if failover.is_hedge_impossible() {
             tracing::warn!(
                 target: crate::NODE_LOG,
@@ -164,7 +175,7 @@ impl<P: InstancePicker> ServiceClient<P> {
                 "hedge_after has no effect; it needs a second try, and must be less than deadline and per_try"
             );
         }
-        Self { failover, ..self }
+        Self { failover, single, ..self }
     }
 
     pub(super) fn picking(self, picker: P) -> Self {
@@ -295,7 +306,7 @@ impl<P: InstancePicker> ServiceClient<P> {
                 RetryDecision::TryAfter(Duration::ZERO) => {}
                 RetryDecision::TryAfter(wait) => sleep(wait).await,
                 RetryDecision::GiveUp(why) => {
-                    return Err(CallError::Failed { tries: tries.made(), why: why.into(), last });
+                    return Err(CallError::Failed { tries: tries.made(), why, last });
                 }
             }
             failed = Some(last);
@@ -466,6 +477,15 @@ mod tests {
         candidate.offered().instance.id.to_string()
     }
 
+    #[test]
+    fn a_failover_keeps_the_deadline_and_the_retries_that_were_set_before_it() {
+        let client = ServiceClient::new(Picker::new(tidings_core::view::View::new().reader(), "web"));
+        let (deadline, per_try) = (Duration::from_secs(2), Duration::from_secs(1));
+        let failover = Failover::default().with_per_try(per_try);
+        let client = client.with_deadline(deadline).with_retries(5).with_failover(failover).unwrap();
+        assert_eq!(client.failover, failover.with_deadline(deadline).with_tries_max(6));
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_call_goes_to_another_instance_each_time_and_never_to_the_same() {
         let fleet = five();
@@ -477,7 +497,7 @@ mod tests {
                 Err(Failure::Failed("broken"))
             })
             .await;
-        let why = NoRetryReason::GaveUp(GiveUp::Tries);
+        let why = NoRetryReason::Tries;
         assert_eq!(answer, Err(CallError::Failed { tries: 5, why, last: Some("broken") }));
         let tried = tried.into_inner().unwrap();
         assert_eq!(tried.iter().collect::<BTreeSet<_>>().len(), 5, "{tried:?}");
@@ -526,7 +546,7 @@ mod tests {
         let start = Instant::now();
         let hanging = async |_| pending::<Result<(), Failure<()>>>().await;
         let error = caller.call(Call::new().idempotent(), hanging).await.unwrap_err();
-        assert_eq!(error, CallError::Failed { tries: 3, why: NoRetryReason::GaveUp(GiveUp::Deadline), last: None });
+        assert_eq!(error, CallError::Failed { tries: 3, why: NoRetryReason::Deadline, last: None });
         assert!((ms(249)..ms(253)).contains(&start.elapsed()), "{:?}", start.elapsed());
     }
 

@@ -52,6 +52,7 @@ pub struct Selector {
 
 /// Why a selector rejects an instance.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Mismatch {
     /// The instance is in another namespace.
     Namespace,
@@ -315,6 +316,7 @@ impl Selector {
 
     /// Why the selector rejects the instance; `None` if it accepts it. Whether the instance is healthy does not matter
     /// here.
+    #[doc(hidden)]
     pub fn mismatch(&self, offered: &ServiceInstance) -> Option<Mismatch> {
         let group = offered.instance.group.as_deref();
         let of_default = self.or_default_group && group.is_none();

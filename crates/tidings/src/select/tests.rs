@@ -9,6 +9,7 @@ use std::time::Duration;
 use proptest::prelude::*;
 
 use super::balance::{BalancerName, Random, RoundRobin};
+use super::eject::Cause;
 use super::failover::{Budget, Failover, RetryDecision};
 use super::fixture::{Fleet, instance};
 use super::*;

@@ -44,7 +44,7 @@ pub struct SavedView {
 
 impl SavedView {
     /// Reads the saved view of a data directory, which a running member may be using. `now` is the time in seconds
-    /// since the Unix epoch. Returns `None` if no view is saved, or if it is older than [`SAVED_AGE_MAX`].
+    /// since the Unix epoch. Returns `None` if no view is saved, or if it is older than seven days.
     ///
     /// # Errors
     /// [`DataDirError`]; the file is not changed.

@@ -63,7 +63,7 @@ impl fmt::Display for CertificateEnd {
     }
 }
 
-/// Logs once a day from [`EXPIRES_SOON`] before the end of the certificate in use, and when it expires. Never returns.
+/// Logs once a day from `EXPIRES_SOON` before the end of the certificate in use, and when it expires. Never returns.
 pub async fn warn_of_expiry(path: PathBuf, advice: &str, current_end: impl Fn() -> Option<CertificateEnd>) {
     let mut logged = None;
     loop {

@@ -40,7 +40,7 @@ pub type KeyId = u8;
 ///
 /// Neither `Debug` nor an error prints the bytes, and they are overwritten when the key is dropped.
 ///
-/// The text of a key is [`KEY_PREFIX`], then the unpadded URL-safe Base64 (RFC 4648, section 5) of the key and of the
+/// The text of a key is `tdk1_`, then the unpadded URL-safe Base64 (RFC 4648, section 5) of the key and of the
 /// first four bytes of its SHA-256. It has 53 characters. The checksum distinguishes a typing error from a wrong key.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ClusterKey {
@@ -143,11 +143,12 @@ impl FromStr for ClusterKey {
 
 /// Why a text is no key, or no key could be made. No variant contains the text, because it may be nearly the secret.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeyError {
     /// The operating system gives no random bytes.
     #[error("the operating system gives no random bytes")]
     Random,
-    /// The text does not start with [`KEY_PREFIX`].
+    /// The text does not start with `tdk1_`.
     #[error("a cluster key begins with {KEY_PREFIX}")]
     Prefix,
     /// The text has the wrong length.
@@ -328,6 +329,7 @@ fn check_secret(key: &ClusterKey) -> Result<(), KeyringError> {
 
 /// Why a ring was not made or changed.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeyringError {
     /// The ring has no key with this id.
     #[error("there is no key {id} in the ring")]

@@ -117,6 +117,7 @@ pub(crate) enum KeyChange {
 
 /// Why the keys were not changed or listed.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeysError {
     /// The member was started without a key.
     #[error("this member has no cluster key; it must be started with one")]
@@ -130,8 +131,23 @@ pub enum KeysError {
     /// The keyring does not allow the change.
     #[error(transparent)]
     Ring(#[from] KeyringError),
-    /// No certificate could be made from the new keyring, or the certificate of this member's identity gives no right
-    /// to change keys. The old keyring stays in use.
+    /// The change could lock members out.
+    #[error(
+        "nothing was changed, because {} did not confirm key {needed} and could be locked out; bring back or forget \
+         each such member, or force the change",
+        named(members)
+    )]
+    #[non_exhaustive]
+    Unconfirmed {
+        /// The key that all members need for the change.
+        needed: KeyId,
+        /// The names of the members that did not confirm it.
+        members: Vec<Arc<str>>,
+    },
+    /// The policy does not allow this member's identity to change keys. The text names the rule that is missing.
+    #[error("{0}")]
+    Forbidden(String),
+    /// No certificate could be made from the new keyring. The old keyring stays in use.
     #[error("{0}")]
     Tls(Arc<str>),
     /// The member has stopped.
@@ -140,6 +156,14 @@ pub enum KeysError {
 }
 
 tidings_core::debug_as_message!(KeysError);
+
+fn named(members: &[Arc<str>]) -> String {
+    const NAMED_MAX: usize = 10;
+    match members.split_at_checked(NAMED_MAX) {
+        Some((first, more)) if !more.is_empty() => format!("{} and {} more", first.join(", "), more.len()),
+        _ => members.join(", "),
+    }
+}
 
 /// The keys of another member.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -111,7 +111,7 @@ async fn an_option_without_effect_warns_once() {
     zoneless.service("payments").prefer_own_zone(&zoneless).with_deadline(SHORT).with_failover(hedging).unwrap();
 
     let log = std::fs::read_to_string(log.path()).unwrap();
-    for warning in ["ignores the key", "not 8", "only once", "TIDINGS_ZONE", "removes the deadline", "has no effect"] {
+    for warning in ["ignores the key", "not 8", "only once", "TIDINGS_ZONE", "has no effect"] {
         assert_eq!(log.matches(warning).count(), 1, "{warning}: {log}");
     }
 }

@@ -170,7 +170,7 @@ async fn keys_rotate_in_a_running_cluster_and_reach_members_that_join_later() {
     let status = a.add_key(key(2)).await.unwrap();
     assert_eq!(status.lacking(key(2).id()).count(), 0, "{status:?}");
     assert_eq!(b.keys().await.unwrap().ours, status.ours);
-    let status = b.use_key(key(2).id()).await.unwrap();
+    let status = b.use_key(key(2).id(), true).await.unwrap();
     assert!(status.ours.iter().any(|one| one.is_in_use && one.id == key(2).id()));
     eventually("both use it", async || a.keys().await.unwrap().ours == status.ours).await;
 
@@ -179,7 +179,7 @@ async fn keys_rotate_in_a_running_cluster_and_reach_members_that_join_later() {
     together(&[&a, &b, &away]).await;
     eventually("the returned member has the new keys", async || away.keys().await.unwrap().ours == status.ours).await;
 
-    let status = a.remove_key(key(1).id()).await.unwrap();
+    let status = a.remove_key(key(1).id(), true).await.unwrap();
     assert_eq!(status.ours.len(), 1);
     for member in [&b, &away] {
         eventually("all have removed the old key", async || member.keys().await.unwrap().ours == status.ours).await;
@@ -205,8 +205,8 @@ async fn a_member_restarted_with_an_old_key_file_joins_with_its_saved_keyring() 
     let b = start(again(1)).await;
     together(&[&a, &b]).await;
     a.add_key(key(2)).await.unwrap();
-    a.use_key(key(2).id()).await.unwrap();
-    let status = a.remove_key(key(1).id()).await.unwrap();
+    a.use_key(key(2).id(), true).await.unwrap();
+    let status = a.remove_key(key(1).id(), true).await.unwrap();
     eventually("b has the new keys", async || b.keys().await.unwrap().ours == status.ours).await;
     b.leave().await.unwrap();
 

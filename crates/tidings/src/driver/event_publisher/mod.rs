@@ -120,9 +120,7 @@ impl EventPublisher {
                     self.members_changed = true;
                     forgotten.push(member.peer.id);
                 }
-                Event::ServiceUp { .. } | Event::ServiceChanged { .. } | Event::ServiceDown { .. } => {}
-                Event::PartitionSuspected(_) | Event::PartitionOver | Event::CutOff(_) => {}
-                Event::MassDrop { .. } | Event::MassDropOver { .. } => {}
+                _ => {}
             }
         }
         log_sources(&self.shared.reader.sources(), imports.sources.as_deref());

@@ -40,6 +40,7 @@ pub use self::rendezvous::Rendezvous;
 pub use self::round_robin::RoundRobin;
 pub use self::smooth::SmoothWeighted;
 pub use self::subset::Subset;
+use super::SettingError;
 use super::call::Call;
 use super::candidate::Candidate;
 use super::eject::Ejector;
@@ -221,28 +222,20 @@ const DRAWS_MAX: usize = 8;
 /// let balancer = "maglev".parse::<BalancerName>()?.balancer();
 /// assert!("fastest".parse::<BalancerName>().unwrap_err().to_string().contains("least_pending"));
 /// # let _ = balancer;
-/// # Ok::<(), tidings::select::balance::UnknownBalancer>(())
+/// # Ok::<(), tidings::select::SettingError>(())
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BalancerName(&'static str);
 
-const NAMES: [&str; 8] =
+pub(super) const NAMES: [&str; 8] =
     ["ewma", "round_robin", "smooth_weighted", "random", "weighted_random", "least_pending", "rendezvous", "maglev"];
 
-/// No balancer has this name.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("unknown balancer {name:?}; known are {}", NAMES.join(", "))]
-pub struct UnknownBalancer {
-    /// The unknown name.
-    pub name: String,
-}
-
 impl FromStr for BalancerName {
-    type Err = UnknownBalancer;
+    type Err = SettingError;
 
-    fn from_str(name: &str) -> Result<Self, UnknownBalancer> {
+    fn from_str(name: &str) -> Result<Self, SettingError> {
         let known = NAMES.iter().find(|known| **known == name);
-        known.map(|known| Self(known)).ok_or_else(|| UnknownBalancer { name: name.chars().take(64).collect() })
+        known.map(|known| Self(known)).ok_or_else(|| SettingError::Balancer { name: name.chars().take(64).collect() })
     }
 }
 

@@ -86,6 +86,7 @@ enum Expr {
 
 /// Why a filter could not be parsed. Columns count characters from 1.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum FilterError {
     /// The filter is too long.
     #[error("a filter of {bytes} bytes, the limit is {limit}")]

@@ -56,8 +56,9 @@ pub(crate) const KEY_REFUSALS_PER_SECOND: u32 = 20;
 /// 3. with the key alone.
 ///
 /// Until the third round is complete, a process without the key can still send datagrams in clear. The second round is
-/// complete when [`SealStats::opened_clear`] stops growing.
+/// complete when the count of unencrypted datagrams stops growing.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
 pub enum Plaintext {
     /// Refuses datagrams in clear, and sends none.
     #[default]
