@@ -4,7 +4,7 @@
 //! save a copy before it publishes it, and read back what it has acknowledged. After the faults, all views must agree
 //! with the model, and exactly one agent must hold each instance. All the time, entries must be listed without a gap,
 //! removals must show as soon as their records arrive, writes without rights must be refused, and saved health must
-//! not pass for proof of health. Each seed also has a history [on one machine](one_machine).
+//! not pass for proof of health. Each seed also has a history on one machine.
 
 #[cfg(test)]
 mod cases;

@@ -88,7 +88,8 @@ fn explanation(metric: &str) -> String {
 fn table(heads: &[String], lines: &[Vec<String>]) -> String {
     let row = |tag: &str, cells: &[String]| {
         let cells: String = cells.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape(cell))).collect();
-        format!("<tr>{cells}</tr>\n")
+        // A screen reader has nothing to announce for an empty head.
+        format!("<tr>{}</tr>\n", cells.replace("<th></th>", "<td></td>"))
     };
     let rows: String = lines.iter().map(|cells| row("td", cells)).collect();
     format!("<section tabindex=\"0\"><table>{}{rows}</table></section>", row("th", heads))
