@@ -186,6 +186,7 @@ impl From<KeysError> for ErrorResponse {
     fn from(error: KeysError) -> Self {
         match error {
             KeysError::Stopped(reason) => reason.into(),
+            KeysError::Forbidden(why) => Self::new(StatusCode::FORBIDDEN, why),
             KeysError::NoKey | KeysError::NotProven | KeysError::Ring(_) | KeysError::Unconfirmed { .. } => {
                 Self::new(StatusCode::CONFLICT, error.to_string())
             }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Waits for a future of this crate. Those that make calls to a service also need [`Timers`](super::Timers).
+/// Waits for a future of this crate. Calls to a service need a [`ServiceClient`](super::ServiceClient).
 pub fn wait<F: IntoFuture>(future: F) -> F::Output {
     let mut future = pin!(future.into_future());
     loop {

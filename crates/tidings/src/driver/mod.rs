@@ -33,6 +33,7 @@ mod shared_state;
 mod shared_writes;
 mod stall_figures;
 mod stall_log;
+mod start;
 pub(crate) mod stats;
 #[cfg(feature = "test-cluster")]
 mod tampering;
@@ -43,20 +44,16 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
-use arc_swap::{ArcSwap, ArcSwapOption};
-use tokio::net::TcpListener;
-use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 
 pub(crate) use self::check_runner::{CheckFn, CheckRunner};
 pub(crate) use self::command::{DriverCommand, RegistrationRefusal};
 use self::data_dir_writer::DataDirWriter;
-use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
+use self::effect_runner::{EffectRunner, StreamResponse};
 pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
 pub use self::held_receipts::OPEN_CALLS_WAIT_MAX;
-use self::host_connects::HostConnects;
 use self::join_progress::JoinProgress;
 use self::last_requests::LastRequests;
 pub use self::measurer::LAST_ANSWERS_WAIT;
@@ -69,7 +66,6 @@ use self::program_instances::ProgramInstances;
 pub use self::pulse::LoopPulse;
 use self::seed_list::SeedList;
 pub(crate) use self::shared_state::SharedDriverState;
-use self::shared_writes::SharedWrites;
 use self::stall_figures::StallFigureCopier;
 use self::stall_log::StallLog;
 pub use self::stall_log::StallSummary;
@@ -77,42 +73,29 @@ pub use self::warning_text::warning_text;
 pub(crate) use self::watchdog::WatchedLoop;
 pub use self::watchdog::{LoopProbe, STALLED_META};
 use crate::LIFECYCLE_LOG;
-use crate::driver::explanation::Stories;
-use crate::driver::gate::Gate;
-use crate::driver::hub::Hub;
-use crate::driver::join_diagnosis::diagnose_while_joining;
-use crate::driver::name_counters::ServiceCounters;
-use crate::driver::neighbours::{NeighbourConnections, NeighbourCounts};
-use crate::driver::operator::{OperatorDesk, OperatorServer, is_operator_request};
+use crate::driver::operator::{OperatorServer, is_operator_request};
 pub(crate) use crate::host::clock::MemberClock;
 pub use crate::host::clock::unix_ms;
-use crate::host::panics::Panics;
-use crate::host::random::{NoRandomBytes, random};
+use crate::host::random::NoRandomBytes;
 use crate::host::ticks::{TickSchedule, Ticks};
 use crate::host::timer::LoopTimer;
 use crate::identity::IdentityError;
 use crate::net::advertise::{Advertise, AdvertiseError};
-use crate::net::agent_search::AgentSearch;
-use crate::net::own_address::{ADDRESS_GONE_CHECK_EVERY, OwnAddress};
-use crate::net::seeds::{self, ResolvedSeeds};
+use crate::net::seeds::ResolvedSeeds;
 use crate::net::socket::{BindError, Socket};
-use crate::net::streams::{InboundRequest, StreamLimits, Streams, StreamsStartError};
+use crate::net::streams::{InboundRequest, StreamsStartError};
 use crate::net::target::Target;
 use crate::registry::CONFIRM_WAIT_MAX;
-use crate::store::copy_check;
 use crate::store::data_dir::DataDirError;
-use crate::store::recorder::{RecordError, RecordPlan, Recorder};
-use crate::trust::expiry::warn_of_expiry;
-use crate::trust::rotate::{Rotation, Trust, TrustError};
+use crate::store::recorder::{RecordError, RecordPlan};
+use crate::trust::rotate::{Trust, TrustError};
 use tidings_core::effect::Input;
-use tidings_core::member_writes::ProgramWrites;
 use tidings_core::membership::{NodeId, Peer};
-use tidings_core::node::{Config, Node, PARTIAL_SET_BYTES_MAX, Tuning};
+use tidings_core::node::{PARTIAL_SET_BYTES_MAX, Tuning};
 use tidings_core::own::CHANGES_PER_TURN;
 use tidings_core::records::MemberTags;
 use tidings_core::time::Time;
-use tidings_core::view::{Status, StopReason, View};
-use tidings_core::wire::cluster_tag;
+use tidings_core::view::StopReason;
 
 /// How long the driver runs on after it has sent its leave message, so that repeats of the message are sent too.
 pub(crate) const LEAVE_LINGER: Duration = Duration::from_millis(200);
@@ -120,21 +103,8 @@ pub(crate) const LEAVE_LINGER: Duration = Duration::from_millis(200);
 /// Limit on batches that are read from the socket before the driver does other work.
 const BATCHES_PER_TURN: usize = 64;
 
-/// Limit on incoming requests that wait for the driver. More are refused.
-const INBOUND_QUEUE_MAX: usize = 64;
-
 /// How often the members are chosen to which this one holds connections.
 const NEIGHBOURS_EVERY: Duration = Duration::from_secs(1);
-
-/// Limit on doubts about members that wait for the driver. Further ones are dropped, because they only bring probes
-/// forward.
-const DOUBTS_MAX: usize = 32;
-
-/// How many times the driver tries to bind a port that is in use, before a last attempt. A member that was dropped just
-/// now, perhaps by a cancelled start, frees its port some milliseconds later.
-const BIND_TRIES: usize = 20;
-/// Time between two attempts to bind a port that is in use.
-const BIND_RETRY_AFTER: Duration = Duration::from_millis(5);
 
 /// The configuration with which a driver starts a member.
 #[derive(Clone, Debug)]
@@ -268,222 +238,6 @@ struct Driver {
 }
 
 impl Driver {
-    async fn open(
-        mut plan: DriverConfig,
-        commands: mpsc::UnboundedReceiver<DriverCommand>,
-        to_ourselves: mpsc::WeakUnboundedSender<DriverCommand>,
-        panics: Panics,
-    ) -> Result<Self, DriverStartError> {
-        let clock = MemberClock::start();
-        let (socket, listener) = match plan.neighbour_connections && plan.bind.port() == 0 {
-            true => bind_any_port_with_tcp(plan.bind).await?,
-            false => (bind(plan.bind).await?, None),
-        };
-        let local = socket.local_addr();
-        let tag = cluster_tag(&plan.cluster);
-        let mut config = Config {
-            cluster: plan.cluster,
-            name: plan.name,
-            zone: plan.zone,
-            addr: local,
-            id: NodeId(random()?),
-            epoch: unix_ms() / 1_000,
-            nonce: random()?,
-            seed: random()?,
-            seeds: Vec::new(),
-            must_join: false,
-            remembered: Vec::new(),
-            tuning: plan.tuning,
-        };
-        let mut view = View::new();
-        view.fail_over_to(plan.failover);
-        let open_dir = |path| DataDirWriter::open(path, &mut config, &mut plan.trust, view.reader(), &panics);
-        let (data_dir, saved) = plan.data_dir.map(open_dir).transpose()?.unzip();
-        let saved_address = data_dir.as_ref().map(DataDirWriter::saved_address).unwrap_or_default();
-        let seeds_found = seeds::resolve_first(&plan.join).await;
-        let search = AgentSearch {
-            seeds: &seeds_found.addrs,
-            patience: if plan.must_join { plan.founds_after } else { Duration::ZERO },
-            cluster: &config.cluster,
-            trust: &plan.trust,
-            clock,
-        };
-        let mut own_address = None;
-        config.addr = if plan.advertise.can_change(local) {
-            let own = OwnAddress::start(plan.advertise, local, saved_address, search.seeds, &config.remembered)?;
-            let own = own_address.insert(own);
-            search.inform(own).await;
-            own.warn_if_only_local();
-            own.advertised()
-        } else {
-            plan.advertise.resolve(local)?
-        };
-        if let Some(last) = saved_address.last().filter(|last| *last != config.addr) {
-            copy_check::replace_copied_id(&mut config, last, &plan.trust, clock).await?;
-        }
-        let tls = plan.trust.tls(tag)?;
-        let certificate_end = tls.end();
-        if let Some(files) = &plan.trust.pem {
-            let advice = "joins and large records need it, so renew it and restart this member";
-            let warn = warn_of_expiry(files.certificate.clone(), advice, move || certificate_end);
-            tokio::spawn(panics.clone().contained("warns of the certificate's end", warn));
-        }
-        let (queue, inbound) = mpsc::channel(INBOUND_QUEUE_MAX);
-        let streams = Streams::start(Arc::clone(&socket), &tls, StreamLimits::default(), queue, panics.clone())?;
-        let streams = Arc::new(streams);
-
-        let founds_at = (!plan.join.is_empty()).then(|| clock.now() + plan.founds_after);
-        let seed_list = SeedList::new(seeds_found.clone(), founds_at);
-        let ResolvedSeeds { addrs, are_all } = seed_list.for_node(config.addr.ip());
-        (config.seeds, config.must_join) = (addrs, !are_all);
-        let (tell_seeds, seeds) = mpsc::channel(1);
-
-        let now = clock.now();
-        let recording = plan.record.map(|plan| Recorder::begin(&plan, &config, now, panics.clone())).transpose()?;
-        let (recorder, recorded) = recording.unzip();
-        let node = match &plan.trust.identity {
-            Some(identity) => {
-                let rules = data_dir.as_ref().map(DataDirWriter::rules).unwrap_or_default();
-                let (node, renewer) =
-                    identity_keeper::start_node(identity, config.clone(), rules, now, to_ourselves.clone())?;
-                tokio::spawn(panics.clone().fatal("follows the files of the identity", renewer.run()));
-                node
-            }
-            None => Node::new(config.clone(), now),
-        };
-        config.id = node.peer().id;
-        let trust = &plan.trust;
-        let seal = trust.seal(&config.cluster, &node.peer(), now);
-        let rotation = Rotation::new(trust.clone(), tag, now);
-        let mut writes = ProgramWrites::new(&node.peer(), view.reader());
-        plan.instance_budget.into_iter().for_each(|bytes| writes.own.set_budget(bytes));
-        if !plan.remote_changes {
-            writes.own.ignore_machine_maintenance();
-        }
-        let shared = Arc::new(SharedDriverState {
-            saved: saved.flatten(),
-            had_members: !config.remembered.is_empty(),
-            has_named_targets: plan.has_named_targets,
-            clock,
-            cluster: Arc::clone(&config.cluster),
-            name: Arc::clone(&config.name),
-            local,
-            reader: view.reader(),
-            pulse: LoopPulse::new(clock),
-            hub: Hub::new(),
-            router: message_router::MessageRouter::default(),
-            writes: SharedWrites::new(writes, clock),
-            stories: Stories::new(),
-            desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes, plan.is_agent)),
-            gate: Gate::new(),
-            drain_delay: drain_delay::DrainDelay::new(plan.drain_delay, clock),
-            backlog_reading: tokio::sync::Mutex::new(()),
-            has_drain_begun: AtomicBool::new(false),
-            has_drain_timed_out: AtomicBool::new(false),
-            survey_answered: Notify::new(),
-            keyring: watch::Sender::new(plan.trust.ring.clone()),
-            is_insecure: match &plan.trust.ring {
-                _ if plan.trust.needs_identities() => false,
-                Some(_) => plan.trust.plaintext.is_accepted(),
-                None => !local.ip().to_canonical().is_loopback(),
-            },
-            peer: ArcSwap::from_pointee(node.peer()),
-            refusal: ArcSwapOption::empty(),
-            join_diagnosis: ArcSwapOption::empty(),
-            join_progress: ArcSwapOption::empty(),
-            certificate_end,
-            identity: plan.trust.identity.clone(),
-            status: watch::Sender::new(Status::Joining),
-            serials: AtomicU64::new(0),
-            service_counters: ServiceCounters::default(),
-            panics: panics.clone(),
-            neighbours: NeighbourCounts::default(),
-            stall_figures: ArcSwap::default(),
-            troubles: ArcSwap::default(),
-            departed: ArcSwap::default(),
-            #[cfg(feature = "test-cluster")]
-            faults: Arc::clone(&socket.faults),
-        });
-        let (tell_found, behind_balancers) = mpsc::channel(1);
-        let search = seed_list.search(Arc::clone(&shared), plan.trust.clone(), tell_found);
-        tokio::spawn(panics.clone().contained("asks balancers for members", search));
-        let mut ticks = TickSchedule::default();
-        if !plan.join.is_empty() {
-            let (tell_addrs, addrs) = watch::channel(seeds_found.addrs.clone());
-            let diagnose = diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), Arc::clone(&streams), addrs);
-            tokio::spawn(panics.clone().contained("examines the seeds", diagnose));
-            let searches = ticks.add(now, seeds::SEARCH_EVERY);
-            let resolve =
-                seeds::keep_resolving(plan.join, seeds_found, view.reader(), tell_seeds, tell_addrs, searches);
-            tokio::spawn(panics.clone().fatal("resolves the join targets", resolve));
-        }
-        let (neighbours, to_connect) = watch::channel(Vec::new());
-        let (tell_doubt, doubts) = mpsc::channel(DOUBTS_MAX);
-        let doubt = tell_doubt.clone();
-        // If the queue is full, enough members are about to be probed.
-        view.on_doubt(move |id| {
-            let _ = doubt.try_send(id);
-        });
-        if plan.neighbour_connections {
-            let connections = NeighbourConnections {
-                shared: Arc::clone(&shared),
-                cluster: tag,
-                neighbours: to_connect,
-                doubts: tell_doubt,
-            };
-            tokio::spawn(panics.clone().fatal("keeps connections to neighbours", connections.run(listener)));
-        }
-        let address_checks = match own_address {
-            Some(_) => ticks.add(now, ADDRESS_GONE_CHECK_EVERY),
-            None => Ticks(mpsc::channel(1).1),
-        };
-        let (tell_answers, answers) = mpsc::unbounded_channel();
-        let mut effects = EffectRunner::new(EffectRunnerParts {
-            node,
-            recorder,
-            socket: Arc::clone(&socket),
-            streams,
-            view,
-            shared: Arc::clone(&shared),
-            answers: tell_answers,
-            seal,
-            rotation,
-            own_address,
-            hosts: plan.neighbour_connections.then(HostConnects::default),
-        });
-        if !plan.tags.is_empty() {
-            // A node accepts them as its first input.
-            let _ = effects.handle_input(Input::SetTags(plan.tags));
-        }
-        Ok(Self {
-            effects,
-            instances: ProgramInstances::new(Arc::clone(&shared), plan.watched),
-            operators: OperatorServer::new(WeakDriverHandle::new(to_ourselves, Arc::clone(&shared))),
-            measurer: Measurer::default(),
-            stalls: StallLog::new(clock.now()),
-            stall_figures: StallFigureCopier::new(now),
-            troubles: TroubleWatch::default(),
-            shared,
-            socket,
-            timer: LoopTimer::new(clock),
-            ticks,
-            inbound,
-            answers,
-            seeds,
-            seed_list,
-            behind_balancers,
-            address_checks,
-            neighbours,
-            neighbours_at: plan.neighbour_connections.then_some(now),
-            doubts,
-            commands,
-            data_dir,
-            recorded: recorded.map(|wait| Box::new(wait) as Box<dyn FnOnce()>),
-            is_leaving: false,
-            leaves_at: None,
-        })
-    }
-
     /// Returns a function to call after the driver and its runtime have ended. It unlocks the data directory, and waits
     /// until the recording is in its file.
     fn take_closer(&mut self) -> impl FnOnce() + use<> {
@@ -809,29 +563,6 @@ impl Driver {
     }
 }
 
-async fn bind(addr: SocketAddr) -> Result<Arc<Socket>, BindError> {
-    for _ in 0..BIND_TRIES {
-        match Socket::bind(addr) {
-            Err(BindError::InUse { .. }) => tokio::time::sleep(BIND_RETRY_AFTER).await,
-            bound => return bound,
-        }
-    }
-    Socket::bind(addr)
-}
-
-/// Binds a port that is free for TCP too. The kernel chooses it for UDP alone, and a member that does not listen on TCP
-/// seems to be a silent host when it is paused.
-async fn bind_any_port_with_tcp(addr: SocketAddr) -> Result<(Arc<Socket>, Option<TcpListener>), BindError> {
-    for _ in 0..BIND_TRIES {
-        let socket = bind(addr).await?;
-        match TcpListener::bind(socket.local_addr()).await {
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
-            listener => return Ok((socket, listener.ok())),
-        }
-    }
-    Ok((bind(addr).await?, None))
-}
-
 /// Sends a reply after `span`. Ends early if the receiver is dropped.
 async fn reply_after(span: Duration, mut done: oneshot::Sender<()>) {
     tokio::select! {
@@ -846,30 +577,6 @@ async fn reply_after(span: Duration, mut done: oneshot::Sender<()>) {
 mod tests {
     use super::*;
     use crate::registry::fixture::{PATIENCE, soon};
-
-    #[tokio::test]
-    async fn a_port_that_is_freed_just_now_can_be_bound() {
-        let before = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
-        let addr = before.local_addr().expect("it is bound");
-        let mut bound = std::pin::pin!(bind(addr));
-        tokio::select! {
-            biased;
-            bound = &mut bound => panic!("it is in use: {bound:?}"),
-            () = async {} => drop(before),
-        }
-        assert_eq!(bound.await.expect("it is free").local_addr(), addr);
-    }
-
-    #[tokio::test]
-    async fn a_port_that_the_kernel_chooses_is_free_for_tcp_too() {
-        let any = SocketAddr::from(([127, 0, 0, 1], 0));
-        // About seven of the ports below would be among these.
-        let _taken: Vec<_> = (0..100).map(|_| std::net::TcpListener::bind(any).expect("a free port")).collect();
-        for _ in 0..2_000 {
-            let (socket, listener) = bind_any_port_with_tcp(any).await.expect("a free port");
-            assert_eq!(listener.and_then(|listener| listener.local_addr().ok()), Some(socket.local_addr()));
-        }
-    }
 
     #[tokio::test]
     async fn a_timer_that_nobody_waits_for_any_more_ends() {

@@ -64,6 +64,6 @@ pub use tidings_core::effect::{
 };
 pub use tidings_core::node::Agreement;
 pub use tidings_core::records::IntoEndpoint;
-pub use tidings_core::sources::{Origin, SourceKind};
+pub use tidings_core::sources::{ImporterStatus, Origin, SourceKind, SourceStatus};
 pub use tidings_core::view::scope::LookupScope;
 pub use tidings_core::view::{Diff, Instances, KeepReason, Members, Status, StopReason, UnhealthyReason, ViewReader};

@@ -1,6 +1,9 @@
-//! The regions to which a member's calls fail over.
+//! Other regions and other sources of instances, as a member reads them and as an agent publishes them.
 
-use super::Builder;
+use std::sync::Arc;
+
+use super::{Builder, Registry};
+use tidings_core::sources::SourceStatus;
 
 impl Builder {
     /// Sets the other regions to which calls can fail over, the first choice first. Gateways of this cluster must
@@ -25,5 +28,13 @@ impl Builder {
     pub fn failover<R: AsRef<str>>(mut self, regions: impl IntoIterator<Item = R>) -> Self {
         self.plan.failover = regions.into_iter().map(|name| name.as_ref().to_ascii_lowercase().into()).collect();
         self
+    }
+}
+
+/// # For operators: regions and other sources
+impl Registry {
+    /// The sources that agents of this cluster import, sorted by name: other regions, Kubernetes, other registries.
+    pub fn sources(&self) -> Arc<Vec<SourceStatus>> {
+        self.driver().shared().reader.sources()
     }
 }

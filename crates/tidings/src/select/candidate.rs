@@ -127,7 +127,8 @@ impl Candidate {
 
     /// Counts one more call as pending until the returned value is dropped. Use it for a response body that is still
     /// streamed after the call has ended.
-    pub(crate) fn in_flight(&self) -> InFlight {
+    #[doc(hidden)]
+    pub fn in_flight(&self) -> InFlight {
         self.call_stats.begin_stream();
         InFlight(Arc::clone(&self.call_stats))
     }

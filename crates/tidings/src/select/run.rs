@@ -182,6 +182,7 @@ impl<P: InstancePicker> ServiceClient<P> {
         Self { picker: Arc::new(picker), ..self }
     }
 
+    #[cfg(feature = "http")]
     pub(super) fn retry_settings(&self) -> Failover {
         self.failover
     }

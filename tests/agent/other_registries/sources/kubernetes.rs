@@ -123,7 +123,7 @@ impl ImportingMember {
 
     async fn has_problem(&self, text: &str) {
         poll(async || {
-            let sources = self.registry.reader().sources();
+            let sources = self.registry.sources();
             let is_so = sources.iter().flat_map(|source| &source.importers).any(|one| one.problem.contains(text));
             if is_so { Ok(()) } else { Err(format!("no {text:?} in {sources:?}")) }
         })
@@ -195,7 +195,7 @@ async fn an_endpoint_keeps_its_pod_zone_ports_and_addresses() {
     a.has_problem("slice shop/v4: it has no port \"http\"").await;
     a.has("web", &["web.default@db.example:0 passing"]).await;
     watch.event("DELETED", ipv4).await;
-    let problem = || a.registry.reader().sources()[0].importers[0].problem.to_string();
+    let problem = || a.registry.sources()[0].importers[0].problem.to_string();
     poll(async || if problem().is_empty() { Ok(()) } else { Err(problem()) }).await;
 }
 

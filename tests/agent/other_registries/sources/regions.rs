@@ -188,8 +188,7 @@ async fn a_gateway_that_has_restarted_alone_removes_nothing() {
     drop(importing);
     let after = gateway("us", member("us-1", &[]).await, &["*"]).await;
     let _importing = import(&eu, "us", &[&after]).await;
-    eventually("it is refused", async || eu.reader().sources()[0].importers[0].problem.contains("has just started"))
-        .await;
+    eventually("it is refused", async || eu.sources()[0].importers[0].problem.contains("has just started")).await;
     assert!(in_us.lookup("web").is_ok());
 }
 
