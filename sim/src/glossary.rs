@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::fault_figures::{FaultFigure, FaultNumber};
-use crate::library::most_similar;
 use crate::units::{Share, Span};
+use tidings_core::spelling::nearest_within;
 
 /// A metric in words.
 #[derive(Clone, Debug)]
@@ -98,7 +98,7 @@ pub(crate) fn check_name(metric: &str) -> Result<(), String> {
         return Ok(());
     }
     let known: Vec<String> = metrics().collect();
-    match most_similar(metric, known.iter().map(String::as_str)) {
+    match nearest_within(metric.len() / 3, metric, known.iter().map(String::as_str)) {
         Some(meant) => Err(format!("no figure {metric:?}; did you mean {meant}?")),
         None => Err(format!("no figure {metric:?}; `tidings-sim run` prints the figures, such as heal_ms")),
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::scenario::{Expect, ModeName, Scenario, ScenarioError, about, first_sentence};
 use crate::text_file;
+use tidings_core::spelling::nearest_within;
 
 /// Maximum number of members of a short scenario, which takes about a second to run. The next two constants limit its
 /// duration, and the instances that a member registers at a time.
@@ -180,7 +181,7 @@ pub fn read(name: &str) -> Result<String, String> {
     if Path::new(name).try_exists().unwrap_or(true) {
         return text_file::read(name);
     }
-    Err(match most_similar(name, LIBRARY.iter().map(|(other, _)| *other)) {
+    Err(match nearest_within(name.len() / 3, name, LIBRARY.iter().map(|(other, _)| *other)) {
         Some(meant) => format!("there is no scenario or file {name}; did you mean {meant}?"),
         None => format!("there is no scenario or file {name}; `tidings-sim list` shows the library"),
     })
@@ -301,16 +302,6 @@ pub(crate) fn wrap(text: &str, columns: usize) -> Vec<String> {
         }
     }
     lines
-}
-
-/// Minimum Jaro similarity of a suggestion. clap takes 0.7, but among so many names that matches almost any word.
-const SIMILARITY_MIN: f64 = 0.8;
-
-/// The name among `known` that a misspelt `name` probably means.
-pub(crate) fn most_similar<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    let scored = known.map(|other| (strsim::jaro(name, other), other));
-    let (similarity, best) = scored.max_by(|one, other| one.0.total_cmp(&other.0))?;
-    (similarity >= SIMILARITY_MIN).then_some(best)
 }
 
 #[cfg(test)]

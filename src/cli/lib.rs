@@ -31,8 +31,9 @@ use std::time::Duration;
 use clap::CommandFactory as _;
 use clap::builder::styling::{AnsiColor, Styles};
 use tidings_client::log::{LogThread, LogWriter};
-use tidings_client::spec::{self, parse_span};
+use tidings_client::spec::parse_span;
 use tidings_client::{commands as client, exit, output};
+use tidings_core::spelling;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload as reload_layer;
@@ -321,7 +322,8 @@ fn manual(mut all: clap::Command, of: Option<&str>) -> Result<String, CliFailure
         None => all.after_long_help(format!("{START}\n\n{MORE_HELP}\n\n{}", exit::HELP)),
         Some(name) => {
             let known = all.get_subcommands().map(clap::Command::get_name);
-            let hint = spec::nearest(name, known).map(|known| format!(", did you mean {known}?")).unwrap_or_default();
+            let hint =
+                spelling::nearest(name, known).map(|known| format!(", did you mean {known}?")).unwrap_or_default();
             let found = all.find_subcommand(name).cloned();
             found.ok_or_else(|| CliFailure::new(Exit::Usage, format!("there is no command {name:?}{hint}")))?
         }

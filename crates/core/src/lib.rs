@@ -57,6 +57,7 @@ pub mod recording;
 pub mod records;
 pub mod settings;
 pub mod sources;
+pub mod spelling;
 pub mod swim;
 pub mod text_file;
 pub mod time;

@@ -13,6 +13,7 @@ use tidings_agent_base::services::{
 use tidings_core::grammar::split_words;
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, Key, MemberTags, TagError};
+use tidings_core::spelling;
 use tidings_core::text_file::decode_text;
 use tokio::sync::mpsc;
 
@@ -313,7 +314,7 @@ impl<'a> Control<'a> {
         let members = self.registry.members();
         let found = members.iter().find(|member| *member.name == *name || member.peer.id.to_string() == name);
         found.cloned().ok_or_else(|| {
-            let nearest = spec::nearest(name, members.iter().map(|member| &*member.name));
+            let nearest = spelling::nearest(name, members.iter().map(|member| &*member.name));
             let suggestion = nearest.map(|known| format!(", did you mean {known}?")).unwrap_or_default();
             ControlError::NoMember { name: name.chars().take(64).collect(), suggestion }
         })
@@ -398,7 +399,7 @@ impl ControlCommand {
                 Err(error) => Err(ControlError::Key(error)),
             },
             _ => {
-                let nearest = spec::nearest(word, COMMANDS.iter().copied());
+                let nearest = spelling::nearest(word, COMMANDS.iter().copied());
                 let suggestion = nearest.map(|known| format!(", did you mean {known}?")).unwrap_or_default();
                 Err(ControlError::Unknown { word: word.chars().take(64).collect(), suggestion })
             }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Arg;
 use tidings::MemberTags;
 use tidings_core::settings;
+use tidings_core::spelling::nearest_within;
 use tidings_core::text_file::{TextFileError, read_text};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -297,12 +298,11 @@ impl ConfigFileReader<'_> {
 }
 
 fn hint(asked: &str, known: impl Iterator<Item = String>) -> String {
-    let nearest = known.map(|known| (strsim::damerau_levenshtein(&known, asked), known)).min();
-    match nearest {
-        Some((distance, known)) if distance <= MISSPELLING_DISTANCE_MAX.min(asked.chars().count() / 2) => {
-            format!("; did you mean {known:?}?")
-        }
-        _ => settings::suggestion(asked).map_or_else(
+    let known: Vec<_> = known.collect();
+    let edits_max = MISSPELLING_DISTANCE_MAX.min(asked.chars().count() / 2);
+    match nearest_within(edits_max, asked, known.iter().map(String::as_str)) {
+        Some(known) => format!("; did you mean {known:?}?"),
+        None => settings::suggestion(asked).map_or_else(
             || "; tidings config show lists all".to_owned(),
             |meant| format!("; did you mean {meant:?} in the table [tuning]?"),
         ),

@@ -10,7 +10,7 @@ use super::config::is_default;
 use super::spelling::variable;
 use crate::Cli;
 use tidings_client::exit::{CliFailure, Exit};
-use tidings_client::spec::nearest;
+use tidings_core::spelling::nearest;
 
 const PREFIX: &str = "TIDINGS_";
 

@@ -8,13 +8,13 @@ use hyper::Method;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tidings_core::records::{Endpoint, Host, Instance};
+use tidings_core::spelling;
 
 use super::Screen;
 use super::answer::Answer;
 use super::http::{AgentClient, member_query, percent_encoded};
 use crate::exit::{CliFailure, Exit};
 use crate::output::table::printable;
-use crate::spec;
 use crate::v2::{DoneJson, InstanceJson, InstancesJson, RegistrationsJson};
 
 /// Extra time to wait while the agent asks the owner of an instance.
@@ -218,7 +218,7 @@ pub(super) fn has_port(instance: &Instance, port: u16) -> bool {
 async fn similar_id(api: &AgentClient, id: &str) -> Option<String> {
     let nearest = |records: Vec<&Instance>| {
         let others = records.into_iter().map(|record| record.id.as_str()).filter(|known| *known != id);
-        spec::nearest(id, others).map(str::to_owned)
+        spelling::nearest(id, others).map(str::to_owned)
     };
     let own = api.read::<RegistrationsJson>("/v2/registrations").await.map(|own| own.registrations).unwrap_or_default();
     if let Some(meant) = nearest(own.iter().map(|one| &*one.record).collect()) {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tidings_core::membership::MemberState;
+use tidings_core::spelling;
 use tidings_core::view::calls::CallVerdict;
 use tidings_writes::checks::Level;
 
@@ -22,7 +23,6 @@ use crate::output::calls::InstanceCalls;
 use crate::output::faults::{MemberFaults, fault_cell};
 use crate::output::notices::ClusterNotices;
 use crate::output::{Output, changed_fields, table};
-use crate::spec;
 use crate::v2::{
     CheckJson, EventJson, InstanceJson, MemberJson, MembersJson, RegistrationJson, RegistrationsJson, RttJson,
     RttsJson, ServiceJson, ServiceSummaryJson, ServicesJson, StatsJson,
@@ -446,7 +446,7 @@ async fn unknown_service(api: &AgentClient, service: &str, region: Option<&str>)
         let text = format!("the instances of {service:?} name another namespace or group; --namespace '*' shows all");
         return CliFailure::new(Exit::NotFound, text);
     }
-    let next = match spec::nearest(service, known.iter().map(|known| &*known.service)) {
+    let next = match spelling::nearest(service, known.iter().map(|known| &*known.service)) {
         _ if is_gone => format!("it is gone, and tidings explain {service} says why"),
         Some(meant) => format!("did you mean {meant}?"),
         None if region.is_some() => "it must be in --export of that region's gateways".to_owned(),
@@ -479,7 +479,7 @@ pub(super) async fn member_result<T>(
     match asked {
         Err(failure) if failure.exit == Exit::NotFound => {
             let known = api.read::<MembersJson>("/v2/members").await.map(|known| known.members).unwrap_or_default();
-            let next = match spec::nearest(member, known.iter().map(|known| &*known.member)) {
+            let next = match spelling::nearest(member, known.iter().map(|known| &*known.member)) {
                 Some(meant) => format!("did you mean {meant}?"),
                 None => "tidings members lists those that are, and tidings services the services".to_owned(),
             };

@@ -12,6 +12,7 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 
 use tidings_core::records::{Endpoint, Instance, InstanceError, InstanceStatus, limits};
+use tidings_core::spelling::nearest;
 use tidings_writes::{Origin, ServiceDefinition};
 
 use self::check::CheckSpecError;
@@ -406,19 +407,6 @@ fn did_you_mean(key: &str) -> String {
         (Some(known), None) => format!(", did you mean {known}?"),
         (None, _) => String::new(),
     }
-}
-
-/// Returns the known word that `word` is likely a misspelling of. Apart from case, it may differ by at most two edits,
-/// and by fewer edits than it has letters.
-pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    // A longer word is no misspelling of a known one, and the time for the comparison grows with the square of the
-    // length.
-    const WORD_CHARS_MAX: usize = 32;
-    if word.chars().count() > WORD_CHARS_MAX {
-        return None;
-    }
-    let with_distance = known.map(|k| (strsim::osa_distance(&word.to_lowercase(), &k.to_lowercase()), k));
-    with_distance.filter(|(edits, k)| *edits <= 2 && *edits < k.len()).min().map(|(_, k)| k)
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::NODE_LOG;
+use tidings_core::spelling::nearest_within;
 
 /// The warning lacks the value, which may be a secret.
 pub(super) fn warn_of_variables(known: &BTreeSet<String>) {
@@ -15,20 +16,7 @@ pub(super) fn warn_of_variables(known: &BTreeSet<String>) {
 }
 
 pub(super) fn meant_by<'a>(name: &str, known: &'a BTreeSet<String>) -> Option<&'a str> {
-    let upper = name.to_ascii_uppercase();
-    let is_near = |one: &&String| is_within_errors(upper.as_bytes(), one.as_bytes(), 1);
-    known.iter().find(is_near).filter(|_| !known.contains(name)).map(String::as_str)
-}
-
-/// An error is a missing, a further or a wrong character, or two swapped ones.
-pub(super) fn is_within_errors(a: &[u8], b: &[u8], errors: usize) -> bool {
-    let ([x, a_rest @ ..], [y, b_rest @ ..]) = (a, b) else { return a.len() + b.len() <= errors };
-    if x == y {
-        return is_within_errors(a_rest, b_rest, errors);
-    }
-    let swapped = a_rest.strip_prefix(&[*y]).zip(b_rest.strip_prefix(&[*x]));
-    let mut rests = [(a_rest, b), (a, b_rest), (a_rest, b_rest)].into_iter().chain(swapped);
-    errors > 0 && rests.any(|(a, b)| is_within_errors(a, b, errors - 1))
+    nearest_within(1, name, known.iter().map(String::as_str)).filter(|_| !known.contains(name))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::EnvError;
-use super::misspelt::is_within_errors;
+use tidings_core::spelling::nearest_within;
 
 const PREFIX: &str = "TIDINGS_";
 const KEYS: &[&str] = &["TIDINGS_KEY_FILE", "TIDINGS_KEY", "TIDINGS_IDENTITY"];
@@ -88,8 +88,7 @@ fn resembles(name: &str, variable: &str) -> bool {
     let errors = if variable.len() - PREFIX.len() < LONG_NAME_BYTES { 1 } else { 2 };
     let has_suffix = name.strip_prefix(variable).is_some_and(|rest| rest.starts_with('_'));
     let is_guess = GUESSES.iter().any(|(guess, meant)| *meant == variable && name.starts_with(guess));
-    (has_suffix || is_guess || is_within_errors(name.as_bytes(), variable.as_bytes(), errors))
-        && !is_of_kubernetes(&name)
+    (has_suffix || is_guess || nearest_within(errors, &name, [variable]).is_some()) && !is_of_kubernetes(&name)
 }
 
 #[cfg(test)]
