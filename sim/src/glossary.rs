@@ -98,7 +98,9 @@ pub(crate) fn check_name(metric: &str) -> Result<(), String> {
         return Ok(());
     }
     let known: Vec<String> = metrics().collect();
-    match nearest_within(metric.len() / 3, metric, known.iter().map(String::as_str)) {
+    // A name without its unit is meant too.
+    let edits_max = (metric.len() / 3).max("_ms".len());
+    match nearest_within(edits_max, metric, known.iter().map(String::as_str)) {
         Some(meant) => Err(format!("no figure {metric:?}; did you mean {meant}?")),
         None => Err(format!("no figure {metric:?}; `tidings-sim run` prints the figures, such as heal_ms")),
     }
