@@ -1,9 +1,8 @@
 """The builds that `.ci/run` leaves out."""
 
-import tomllib
-
 import os
 import re
+import tomllib
 from pathlib import Path
 
 import pytest

@@ -42,14 +42,14 @@ WRITES = [
     ("PUT", "/v2/registrations/web-1/maintenance", {"reason": "disk"}),
     ("DELETE", "/v2/registrations/web-1/maintenance", None),
 ]
-READS = """
-    /livez /readyz /metrics /v2/agent /v2/checks /v2/history /v2/identity /v2/instances /v2/keys /v2/members
-    /v2/members/agent-1/explain /v2/members/agent-0/instances/web-1/explain /v2/registrations /v2/services
-    /v2/services/web /v2/services/none /v2/services/web/owner?key=k /v2/instances?filter=port= /v2/sources /v2/tags
-    /v2/values /v2/withheld /v1/catalog/services /v1/catalog/service/web /v1/health/service/db /v1/agent/services
-    /v1/sd/prometheus /eureka/apps/MAIL /eureka/apps/WEB /nacos/v1/ns/instance/list?serviceName=cache
-    /nacos/v1/ns/instance/list?serviceName=web
-""".split()
+READS = [
+    "/livez", "/readyz", "/metrics", "/v2/agent", "/v2/checks", "/v2/history", "/v2/identity", "/v2/instances",
+    "/v2/keys", "/v2/members", "/v2/members/agent-1/explain", "/v2/members/agent-0/instances/web-1/explain",
+    "/v2/registrations", "/v2/services", "/v2/services/web", "/v2/services/none", "/v2/services/web/owner?key=k",
+    "/v2/instances?filter=port=", "/v2/sources", "/v2/tags", "/v2/values", "/v2/withheld", "/v1/catalog/services",
+    "/v1/catalog/service/web", "/v1/health/service/db", "/v1/agent/services", "/v1/sd/prometheus", "/eureka/apps/MAIL",
+    "/eureka/apps/WEB", "/nacos/v1/ns/instance/list?serviceName=cache", "/nacos/v1/ns/instance/list?serviceName=web",
+]
 
 
 def masked(value):
