@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::machine::OwnMachine;
 use super::stand_in::stand_in;
 use crate::membership::{Member, MemberState, NodeId};
-use crate::records::shared::metadata::NamedLease;
+use crate::records::shared::NamedLease;
 use crate::records::{Key, PackedInstance};
 
 /// The members of a view, and the former holders of the entries that are in a hand-over.

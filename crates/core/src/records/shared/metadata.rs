@@ -1,11 +1,8 @@
 //! The private metadata on which the rule of merging rests.
 
-use std::time::Duration;
-
-use serde::Deserialize;
-
+use super::NamedLease;
 use super::rank::Rank;
-use super::shared_id::{IdSpace, SessionKey, SharedId, name_on_node};
+use super::shared_id::{IdSpace, SharedId, name_on_node};
 use crate::membership::{Member, NodeId};
 use crate::records::{Instance, InstanceStatus};
 
@@ -120,54 +117,6 @@ pub fn zone_of_instance<'a>(instance: &'a Instance, member: &'a Member) -> &'a s
         Some(zone) => zone,
         None if member.zone.is_empty() || is_at_stand_in(instance, member.peer.id) => "",
         None => &member.zone,
-    }
-}
-
-/// The lease that a shared instance names.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct NamedLease {
-    /// `None` in Eureka, where each instance has a lease of its own.
-    pub session: Option<SessionKey>,
-    /// How long the instance lasts without a renewal.
-    pub ttl: Duration,
-}
-
-impl NamedLease {
-    /// `None` if the instance lasts until it is removed.
-    pub fn of(instance: &Instance) -> Option<Self> {
-        let space = IdSpace::of(instance)?;
-        let (id, ttl) = match space {
-            IdSpace::Etcd => {
-                let (id, ttl_s) = text(instance, ETCD_LEASE).split_once('/')?;
-                let id = u64::from_str_radix(id, 16).ok().filter(|id| *id != 0)?;
-                (Some(id.cast_signed()), Duration::from_secs(ttl_s.parse().ok()?))
-            }
-            IdSpace::ZooKeeper => {
-                let mut parts = text(instance, ZOOKEEPER).split('/');
-                (Some(parts.next()?.parse().ok()?), Duration::from_millis(parts.next()?.parse().ok()?))
-            }
-            IdSpace::Nacos => {
-                let (id, ttl_ms) = LeaseFields::of(instance, NACOS).lease?;
-                (Some(id), Duration::from_millis(ttl_ms))
-            }
-            IdSpace::Eureka => (None, Duration::from_secs(LeaseFields::of(instance, EUREKA).duration_s)),
-            IdSpace::Catalog => return None,
-        };
-        Some(Self { session: id.map(|id| SessionKey { space, id }), ttl })
-    }
-}
-
-/// What the details of Nacos and of Eureka say of a lease.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct LeaseFields {
-    lease: Option<(i64, u64)>,
-    duration_s: u64,
-}
-
-impl LeaseFields {
-    fn of(instance: &Instance, key: &str) -> Self {
-        serde_json::from_str(text(instance, key)).unwrap_or_default()
     }
 }
 

@@ -1,6 +1,7 @@
 //! What the records of agents say about shared instances: ids, ranks, statements, and the private metadata of a
 //! replica. The [ledger](crate::ledger) decides what follows from them.
 
+mod details;
 pub mod metadata;
 mod overrides;
 mod page;
@@ -9,7 +10,7 @@ mod seen;
 mod shared_id;
 mod statement;
 
-pub use metadata::NamedLease;
+pub use details::NamedLease;
 pub use overrides::{StatusOverride, WeightOverride};
 pub use page::{AgentNotice, HEADER_PAGE, LedgerHeader, LedgerPage, Maintenance, PAGES_MAX, SyncState};
 pub(crate) use rank::RANK_TIME_MAX_US;

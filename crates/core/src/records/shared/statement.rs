@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::metadata::NamedLease;
+use super::NamedLease;
 use super::overrides::{StatusOverride, WeightOverride};
 use super::rank::Rank;
 use super::shared_id::{SessionKey, SharedId};
