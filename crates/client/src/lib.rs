@@ -14,6 +14,7 @@ pub mod output;
 pub mod spec;
 pub mod toml_spaces;
 pub mod v2;
+pub mod verdicts;
 
 /// The port of `--http` and `--api` if the address has none.
 pub const HTTP_PORT: u16 = 8500;

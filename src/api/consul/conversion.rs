@@ -22,7 +22,7 @@ use tidings_agent_base::formats::consul_original::{ConsulAddress, ConsulOriginal
 use tidings_agent_base::services::{
     EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices,
 };
-use tidings_client::output::calls::ON_REMOTE_LOOPBACK;
+use tidings_client::verdicts::calls::ON_REMOTE_LOOPBACK;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};

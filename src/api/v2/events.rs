@@ -14,7 +14,8 @@ use tidings::registry::EventStream;
 use tidings_agent_base::catalog::changes::ServiceReports;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::query::QueryString;
-use tidings_client::output::changed_fields;
+use tidings_client::verdicts::instance_fields::changed_between;
+use tidings_client::verdicts::network_event::NetworkEvent;
 use tidings_core::effect::{Event, Report};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Instance;
@@ -105,7 +106,6 @@ fn event_text(http: &HttpState, event: &Event, wish: &EventFilter) -> Option<Str
 fn event_json(http: &HttpState, event: &Event) -> EventJson {
     let of_member = |name, member: &Member| EventJson { member: Some(member_told_apart(http, member)), ..named(name) };
     let name_of = |id| http.registry.seam().name_of(id);
-    let of_service = |name, service: &Arc<str>| EventJson { service: Some(Arc::clone(service)), ..named(name) };
     let of_instance = |name, owner: &NodeId, instance: &Arc<Instance>| EventJson {
         instance: Some(instance.id.to_string()),
         member_id: Some(owner.to_string()),
@@ -113,7 +113,8 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         entry: super::json::is_entry(instance),
         record: Some(record(instance)),
         origin: instance.origin.clone(),
-        ..of_service(name, &instance.service)
+        service: Some(Arc::clone(&instance.service)),
+        ..named(name)
     };
     let with_reason = |name, reason: String| EventJson { reason: Some(reason), ..named(name) };
     match event {
@@ -125,38 +126,34 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         Event::MemberForgotten(member) => of_member("member_forgotten", member),
         Event::ServiceUp { owner, instance } => of_instance("service_up", owner, instance),
         Event::ServiceChanged { owner, before, instance } => EventJson {
-            changed: changed_fields::between(&record(before), &record(instance)),
+            changed: changed_between(&record(before), &record(instance)),
             ..of_instance("service_changed", owner, instance)
         },
         Event::ServiceDown { owner, instance, reason } => {
             EventJson { reason: Some(reason.as_str().to_owned()), ..of_instance("service_down", owner, instance) }
         }
-        Event::PartitionSuspected(split) => {
-            let sides = partition(split);
-            EventJson {
-                lost: Some(sides.lost as u64),
-                kept: Some(sides.kept as u64),
-                lost_names: Some(sides.lost_names),
-                kept_names: Some(sides.kept_names),
-                zones: Some(sides.zones),
-                ..with_reason("partition_suspected", split.to_string())
-            }
-        }
-        Event::PartitionOver => named("partition_over"),
-        Event::CutOff(true) => named("isolated"),
-        Event::CutOff(false) => named("rejoined"),
         Event::Forgetting { id, result } => {
             let reason = result.as_ref().err().map(ToString::to_string);
             EventJson { member_id: Some(id.to_string()), member_name: name_of(*id), reason, ..named("forgetting") }
         }
-        Event::MassDrop { service, lost, healthy } => {
-            EventJson { lost: Some(*lost as u64), kept: Some(*healthy as u64), ..of_service("mass_drop", service) }
-        }
-        Event::MassDropOver { service } => of_service("mass_drop_over", service),
         Event::Drained { .. } => named("drained"),
         Event::Warning(warning) => with_reason("warning", tidings::internal::warning_text(warning, None)),
         Event::Fatal(fatal) => with_reason("fatal", fatal.to_string()),
-        _ => named("unknown"),
+        other => NetworkEvent::classify(other).map_or_else(|| named("unknown"), network_json),
+    }
+}
+
+fn network_json(event: NetworkEvent) -> EventJson {
+    let sides = event.partition.as_deref().map(partition);
+    EventJson {
+        service: event.service,
+        reason: sides.is_some().then_some(event.details),
+        lost: event.lost_and_kept.map(|(lost, _)| lost as u64),
+        kept: event.lost_and_kept.map(|(_, kept)| kept as u64),
+        lost_names: sides.as_ref().map(|sides| sides.lost_names.clone()),
+        kept_names: sides.as_ref().map(|sides| sides.kept_names.clone()),
+        zones: sides.map(|sides| sides.zones),
+        ..named(event.name)
     }
 }
 

@@ -12,7 +12,7 @@ use tidings::internal::Explanation;
 use tidings_agent_base::catalog::caller::all_for_caller;
 use tidings_agent_base::catalog::listing::{listed, services_with};
 use tidings_agent_base::http::error_response::ErrorResponse;
-use tidings_client::output::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
+use tidings_client::verdicts::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::view::ServiceInstance;

@@ -8,8 +8,8 @@ use axum::response::Response;
 use serde::Serialize;
 
 use super::types::{
-    CheckJson, InstanceJson, KeepReasonJson, MaintenanceJson, MemberJson, PartitionJson, PartitionSidesJson,
-    RegistrationJson, SplitNamesJson, SplitZonesJson, millis,
+    CheckJson, InstanceJson, KeepReasonJson, MaintenanceJson, MemberJson, PartitionJson, RegistrationJson,
+    SplitNamesJson, millis,
 };
 use crate::state::HttpState;
 use tidings::internal::unix_ms;
@@ -17,9 +17,8 @@ use tidings_agent_base::catalog::listing::ListedInstance;
 use tidings_agent_base::catalog::metadata::public_record;
 use tidings_agent_base::http::error_response::versioned;
 use tidings_agent_base::services::{LocalCheck, LocalInstance, Maintenance};
-use tidings_client::output::calls::unhealthy_reason;
-use tidings_client::output::faults::is_replaced_in;
-use tidings_core::collect::CollectTree as _;
+use tidings_client::verdicts::calls::unhealthy_reason;
+use tidings_client::verdicts::successors::is_replaced_in;
 use tidings_core::effect::Partition;
 use tidings_core::ledger::{IdSpace, NamedLease};
 use tidings_core::membership::Member;
@@ -120,13 +119,12 @@ pub(super) fn keep_reason(service: &Service) -> Option<KeepReasonJson> {
 }
 
 pub(super) fn partition(split: &Partition) -> PartitionJson {
-    let zones = split.zones.iter().map(|(zone, &(lost, kept))| (Arc::clone(zone), PartitionSidesJson { lost, kept }));
     PartitionJson {
         lost: split.unreachable,
         kept: split.reachable,
         lost_names: SplitNamesJson(split.unreachable_names.clone()),
         kept_names: SplitNamesJson(split.reachable_names.clone()),
-        zones: SplitZonesJson(zones.collect_tree()),
+        zones: split.into(),
     }
 }
 

@@ -3,7 +3,7 @@
 use super::types::OutageJson;
 use crate::state::HttpState;
 use tidings_agent_base::catalog::outages::ServiceOutage;
-use tidings_client::output::calls::failover_region;
+use tidings_client::verdicts::calls::failover_region;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 
 pub(super) fn within(http: &HttpState, scope: &LookupScope) -> Vec<OutageJson> {

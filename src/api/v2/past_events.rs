@@ -11,6 +11,7 @@ use super::types::PastEvent;
 use tidings::internal::DRAIN_TIMED_OUT_TAG;
 use tidings_agent_base::catalog::outages::{ScopedServiceName, ServiceOutages, is_draining};
 use tidings_agent_base::services::{NOT_DRAINED_TAG, PROGRAM_ENDED_TAG, PROGRAM_KILLED_TAG};
+use tidings_client::verdicts::network_event::NetworkEvent;
 use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};
@@ -383,24 +384,11 @@ fn is_retired(instance: &PackedInstance) -> bool {
 }
 
 fn of_network(event: &Event) -> Option<KeptEvent> {
-    let of_service = |kind, service: &Arc<str>, what| {
-        let mut kept = KeptEvent::new(kind, format!("{service} {what}"));
-        kept.event.service = Some(Arc::clone(service));
-        kept
-    };
-    Some(match event {
-        Event::MassDrop { service, .. } => {
-            let what = "has lost many instances at once; they are kept, and get calls while none is healthy";
-            of_service("mass_drop", service, what)
-        }
-        Event::MassDropOver { service } => of_service("mass_drop_over", service, "no longer keeps lost instances"),
-        Event::PartitionSuspected(sides) => {
-            KeptEvent::new("partition_suspected", format!("a network partition is suspected: {sides}"))
-        }
-        Event::PartitionOver => KeptEvent::new("partition_over", "the suspected partition is over"),
-        Event::CutOff(true) => KeptEvent::new("isolated", "no other member answers this agent"),
-        Event::CutOff(false) => KeptEvent::new("rejoined", "other members answer this agent again"),
-        Event::Warning(warning) => KeptEvent::new("member_warning", tidings::internal::warning_text(warning, None)),
-        _ => return None,
-    })
+    if let Event::Warning(warning) = event {
+        return Some(KeptEvent::new("member_warning", tidings::internal::warning_text(warning, None)));
+    }
+    let NetworkEvent { name, service, sentence, .. } = NetworkEvent::classify(event)?;
+    let mut kept = KeptEvent::new(name, sentence);
+    kept.event.service = service;
+    Some(kept)
 }

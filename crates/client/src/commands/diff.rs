@@ -121,7 +121,7 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
             fields.remove("is_agent");
             fields.remove("kept");
             fields.remove("gets_calls");
-            if fields.get("unhealthy_reason").is_some_and(|reason| reason == crate::output::calls::LOOPBACK) {
+            if fields.get("unhealthy_reason").is_some_and(|reason| reason == crate::verdicts::calls::LOOPBACK) {
                 fields.remove("unhealthy_reason");
                 fields.insert("healthy".to_owned(), true.into());
             }

@@ -16,6 +16,7 @@ use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
 use crate::output::{Output, changed_fields, jsonl, table};
 use crate::v2::{InstanceJson, ServiceJson, ServicesJson};
+use crate::verdicts::instance_fields::changed_between;
 
 /// How often the agent is asked for a service that another region does not have yet.
 const LOOK_ABROAD_EVERY: Duration = Duration::from_millis(250);
@@ -138,7 +139,7 @@ fn changes<'v, K: Ord>(before: &'v BTreeMap<K, Value>, now: &'v BTreeMap<K, Valu
 fn change_line(screen: &Screen<'_>, change: &WatchedChange<'_>, api: &AgentClient) -> Result<String, CliFailure> {
     let (event, instance) = (change.event, api.typed::<InstanceJson>(change.instance)?);
     let before = change.before.map(|before| api.typed::<InstanceJson>(before)).transpose()?;
-    let changed = before.map(|before| changed_fields::between(&before.record, &instance.record));
+    let changed = before.map(|before| changed_between(&before.record, &instance.record));
     if !screen.is_table() {
         let mut line = json!({ "ts": jsonl::now(), "event": event, "instance": change.instance });
         changed.into_iter().for_each(|changed| line["changed"] = changed.into());

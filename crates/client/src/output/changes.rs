@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tidings_core::collect::CollectTree as _;
-use tidings_core::effect::{Event, GoneReason, Partition, Report};
+use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceSet, Key, PackedInstance};
 use tidings_core::view::{Members, Service};
 
-use super::changed_fields;
-use super::faults::is_replaced;
+use crate::verdicts::instance_fields::changed_between;
+use crate::verdicts::network_event::NetworkEvent;
+use crate::verdicts::successors::is_replaced;
 
 /// A change of the cluster that is printed.
 #[derive(Clone, Debug)]
@@ -29,20 +30,7 @@ pub enum ClusterChange {
     MemberState(Arc<Member>),
     /// The tags of a member that is present have changed.
     MemberTags(Arc<Member>),
-    /// So many members are unreachable at once that a partition is suspected.
-    PartitionSuspected(Arc<Partition>),
-    PartitionOver,
-    /// Most instances of a service were lost at once. Self-preservation keeps them.
-    MassDrop {
-        service: Arc<str>,
-        lost: usize,
-        kept: usize,
-    },
-    MassDropOver {
-        service: Arc<str>,
-    },
-    /// True if no other member answers this member any more; false if one answers again.
-    Isolated(bool),
+    Network(NetworkEvent),
     ServiceUp(MemberInstance),
     ServiceChanged {
         listed: MemberInstance,
@@ -56,6 +44,36 @@ pub enum ClusterChange {
     Error {
         reason: String,
     },
+}
+
+impl ClusterChange {
+    /// The name of the event, the same in lines of text and of JSON.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Ready => "ready",
+            Self::MemberUp(_) => "member_up",
+            Self::MemberDown { .. } => "member_down",
+            Self::MemberLeft(_) => "member_left",
+            Self::MemberState(member) => state_event(member.state),
+            Self::MemberTags(_) => "member_tags",
+            Self::Network(event) => event.name,
+            Self::ServiceUp(_) => "service_up",
+            Self::ServiceChanged { .. } => "service_changed",
+            Self::ServiceDown { .. } => "service_down",
+            Self::Error { .. } => "error",
+        }
+    }
+}
+
+/// Returns the name of the event for a member's new state.
+const fn state_event(state: MemberState) -> &'static str {
+    match state {
+        MemberState::Reachable => "member_reachable",
+        MemberState::Suspect => "member_suspect",
+        MemberState::Unreachable => "member_unreachable",
+        MemberState::Down => "member_down",
+        MemberState::Left => "member_left",
+    }
 }
 
 /// An instance with the member where it is registered.
@@ -144,11 +162,6 @@ impl ReportedState {
                 let before = std::mem::replace(known, Arc::clone(&member));
                 (before.state != member.state).then_some(ClusterChange::MemberState(member))
             }
-            Event::PartitionSuspected(split) => Some(ClusterChange::PartitionSuspected(split)),
-            Event::PartitionOver => Some(ClusterChange::PartitionOver),
-            Event::MassDrop { service, lost, healthy: kept } => Some(ClusterChange::MassDrop { service, lost, kept }),
-            Event::MassDropOver { service } => Some(ClusterChange::MassDropOver { service }),
-            Event::CutOff(is_cut_off) => Some(ClusterChange::Isolated(is_cut_off)),
             Event::MemberDown(member) => {
                 self.member_gone(member.peer.id)?;
                 Some(self.member_down(member, None))
@@ -166,7 +179,7 @@ impl ReportedState {
                 Some(ClusterChange::Error { reason: tidings::internal::warning_text(&warning, None) })
             }
             // A fatal event ends the process, which prints the reason.
-            _ => None,
+            other => NetworkEvent::classify(&other).map(ClusterChange::Network),
         }
     }
 
@@ -290,7 +303,7 @@ impl ReportedState {
         }
         let listed = self.listed(owner, instance.unpack());
         let Some(before) = before else { return Some(ClusterChange::ServiceUp(listed)) };
-        let changed = changed_fields::between(&before.unpack(), &listed.instance);
+        let changed = changed_between(&before.unpack(), &listed.instance);
         Some(ClusterChange::ServiceChanged { listed, changed })
     }
 

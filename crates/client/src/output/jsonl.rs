@@ -21,10 +21,11 @@ use tidings_core::wire::StoryStep;
 use tidings_writes::LocalCheck;
 
 use super::call_changes::CallChange;
-use super::calls::unhealthy_reason;
 use super::changes::{ClusterChange, MemberInstance};
 use super::reloaded::Reloaded;
 use super::view::ShownView;
+use crate::v2::SplitZonesJson;
+use crate::verdicts::calls::unhealthy_reason;
 
 /// Version of the JSON lines. It rises when a field changes its meaning or is removed, but not for new fields and
 /// events.
@@ -95,20 +96,13 @@ struct EventLine<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     kept_names: Option<&'a [Arc<str>]>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    zones: Option<BTreeMap<&'a str, PartitionSides>>,
+    zones: Option<SplitZonesJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
     stats: Option<BTreeMap<String, u64>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     record: Option<&'a Instance>,
     #[serde(skip_serializing_if = "Option::is_none")]
     origin: Option<&'a Origin>,
-}
-
-/// How many members of a zone are on each side of a partition.
-#[derive(Debug, Serialize)]
-struct PartitionSides {
-    lost: usize,
-    kept: usize,
 }
 
 impl<'a> EventLine<'a> {
@@ -148,19 +142,9 @@ impl<'a> EventLine<'a> {
     }
 }
 
-/// Returns the name of the event for a member's new state.
-pub const fn state_event(state: MemberState) -> &'static str {
-    match state {
-        MemberState::Reachable => "member_reachable",
-        MemberState::Suspect => "member_suspect",
-        MemberState::Unreachable => "member_unreachable",
-        MemberState::Down => "member_down",
-        MemberState::Left => "member_left",
-    }
-}
-
 /// Formats a change as an event. A change of an instance has a `verdict` on its calls.
 pub fn change(me: &OwnMember, change: &ClusterChange, verdict: Option<CallVerdict>) -> String {
+    let name = change.name();
     match change {
         ClusterChange::Ready => EventLine {
             schema: Some(SCHEMA),
@@ -171,49 +155,37 @@ pub fn change(me: &OwnMember, change: &ClusterChange, verdict: Option<CallVerdic
             http: me.http,
             dns: me.dns,
             insecure: me.is_insecure.then_some(true),
-            ..EventLine::new("ready")
+            ..EventLine::new(name)
         },
-        ClusterChange::MemberUp(member) => EventLine::member("member_up", member),
+        ClusterChange::MemberUp(member)
+        | ClusterChange::MemberLeft(member)
+        | ClusterChange::MemberState(member)
+        | ClusterChange::MemberTags(member) => EventLine::member(name, member),
         ClusterChange::MemberDown { member, reason, is_replaced } => EventLine {
             reason: reason.map(GoneReason::as_str),
             replaced: *is_replaced,
-            ..EventLine::member("member_down", member)
+            ..EventLine::member(name, member)
         },
-        ClusterChange::MemberLeft(member) => EventLine::member("member_left", member),
-        ClusterChange::MemberState(member) => EventLine::member(state_event(member.state), member),
-        ClusterChange::MemberTags(member) => EventLine::member("member_tags", member),
-        ClusterChange::PartitionSuspected(split) => EventLine {
-            lost: Some(split.unreachable),
-            kept: Some(split.reachable),
-            lost_names: Some(&split.unreachable_names),
-            kept_names: Some(&split.reachable_names),
-            zones: Some(
-                split
-                    .zones
-                    .iter()
-                    .map(|(zone, (lost, kept))| (&**zone, PartitionSides { lost: *lost, kept: *kept }))
-                    .collect(),
-            )
-            .filter(|zones: &BTreeMap<_, _>| !zones.is_empty()),
-            ..EventLine::new("partition_suspected")
-        },
-        ClusterChange::PartitionOver => EventLine::new("partition_over"),
-        ClusterChange::MassDrop { service, lost, kept } => {
-            EventLine { service: Some(service), lost: Some(*lost), kept: Some(*kept), ..EventLine::new("mass_drop") }
+        ClusterChange::Network(event) => {
+            let split = event.partition.as_deref();
+            EventLine {
+                service: event.service.as_deref(),
+                lost: event.lost_and_kept.map(|(lost, _)| lost),
+                kept: event.lost_and_kept.map(|(_, kept)| kept),
+                lost_names: split.map(|split| &*split.unreachable_names),
+                kept_names: split.map(|split| &*split.reachable_names),
+                zones: split.filter(|split| !split.zones.is_empty()).map(SplitZonesJson::from),
+                ..EventLine::new(name)
+            }
         }
-        ClusterChange::MassDropOver { service } => {
-            EventLine { service: Some(service), ..EventLine::new("mass_drop_over") }
-        }
-        ClusterChange::Isolated(true) => EventLine::new("isolated"),
-        ClusterChange::Isolated(false) => EventLine::new("rejoined"),
-        ClusterChange::ServiceUp(listed) => EventLine::of_instance("service_up", listed),
+        ClusterChange::ServiceUp(listed) => EventLine::of_instance(name, listed),
         ClusterChange::ServiceChanged { listed, changed } => {
-            EventLine { changed: Some(changed), ..EventLine::of_instance("service_changed", listed) }
+            EventLine { changed: Some(changed), ..EventLine::of_instance(name, listed) }
         }
         ClusterChange::ServiceDown { listed, reason } => {
-            EventLine { reason: Some(reason.as_str()), ..EventLine::of_instance("service_down", listed) }
+            EventLine { reason: Some(reason.as_str()), ..EventLine::of_instance(name, listed) }
         }
-        ClusterChange::Error { reason } => EventLine { reason: Some(reason), ..EventLine::new("error") },
+        ClusterChange::Error { reason } => EventLine { reason: Some(reason), ..EventLine::new(name) },
     }
     .with_calls(verdict)
     .text()

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidings::internal::unix_ms;
 use tidings::registry::Origin;
-use tidings_core::membership::MemberState;
+use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::settings::estimate::Estimate;
 use unicode_width::UnicodeWidthChar as _;
@@ -84,44 +84,28 @@ pub fn reloaded(reloaded: &Reloaded) -> String {
 
 /// Formats a change as a line for people: the time, the event and its details.
 pub fn line(now: &str, change: &ClusterChange) -> String {
-    let (event, rest) = match change {
-        ClusterChange::Ready => ("ready", String::new()),
+    let named = |member: &Member| format!("{} {}", member.name, member.peer.addr);
+    let rest = match change {
+        ClusterChange::Ready => String::new(),
         ClusterChange::MemberUp(member) => {
             let zone = if member.zone.is_empty() { String::new() } else { format!(" zone={}", member.zone) };
             let tags = if member.tags.is_empty() { String::new() } else { format!(" tags={}", member.tags) };
-            ("member_up", format!("{} {}{zone}{tags}", member.name, member.peer.addr))
+            format!("{}{zone}{tags}", named(member))
         }
-        ClusterChange::MemberDown { member, is_replaced, .. } => {
-            let replaced = if *is_replaced { " (replaced)" } else { "" };
-            ("member_down", format!("{} {}{replaced}", member.name, member.peer.addr))
-        }
-        ClusterChange::MemberLeft(member) => ("member_left", format!("{} {}", member.name, member.peer.addr)),
-        ClusterChange::MemberState(member) => {
-            (jsonl::state_event(member.state), format!("{} {}", member.name, member.peer.addr))
-        }
-        ClusterChange::MemberTags(member) => {
-            ("member_tags", format!("{} {} tags={}", member.name, member.peer.addr, member.tags))
-        }
-        ClusterChange::PartitionSuspected(split) => ("partition_suspected", split.to_string()),
-        ClusterChange::PartitionOver => ("partition_over", String::new()),
-        ClusterChange::MassDrop { service, lost, kept } => {
-            ("mass_drop", format!("{service}: {lost} instances lost at once, {kept} left; all are kept"))
-        }
-        ClusterChange::MassDropOver { service } => ("mass_drop_over", service.to_string()),
-        ClusterChange::Isolated(true) => {
-            ("isolated", "no member answers this one: it is cut off, or all others are gone".to_owned())
-        }
-        ClusterChange::Isolated(false) => ("rejoined", "members answer again".to_owned()),
-        ClusterChange::ServiceUp(listed) => ("service_up", instance_text(listed)),
+        ClusterChange::MemberDown { member, is_replaced: true, .. } => format!("{} (replaced)", named(member)),
+        ClusterChange::MemberDown { member, .. }
+        | ClusterChange::MemberLeft(member)
+        | ClusterChange::MemberState(member) => named(member),
+        ClusterChange::MemberTags(member) => format!("{} tags={}", named(member), member.tags),
+        ClusterChange::Network(event) => event.details.clone(),
+        ClusterChange::ServiceUp(listed) => instance_text(listed),
         ClusterChange::ServiceChanged { listed, changed } => {
-            ("service_changed", instance_text(listed) + &changed_fields::in_words(changed, &listed.instance))
+            instance_text(listed) + &changed_fields::in_words(changed, &listed.instance)
         }
-        ClusterChange::ServiceDown { listed, reason } => {
-            ("service_down", format!("{} ({})", instance_name(listed), reason.as_str()))
-        }
-        ClusterChange::Error { reason } => ("error", reason.clone()),
+        ClusterChange::ServiceDown { listed, reason } => format!("{} ({})", instance_name(listed), reason.as_str()),
+        ClusterChange::Error { reason } => reason.clone(),
     };
-    printable(format!("{now} {event:<18} {rest}").trim_end())
+    printable(format!("{now} {:<18} {rest}", change.name()).trim_end())
 }
 
 /// The id of an instance, and its service and member unless the id is the default one, which contains them.

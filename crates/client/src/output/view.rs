@@ -11,9 +11,10 @@ use tidings_core::view::calls::judged;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{KeepReason, Service, Status, ViewReader};
 
-use super::calls::{InstanceCalls, called_len, failover_region};
-use super::faults::is_replaced_in;
+use super::calls::InstanceCalls;
 use super::notices::{ClusterNotices, service_arguments};
+use crate::verdicts::calls::{called_len, failover_region};
+use crate::verdicts::successors::is_replaced_in;
 
 /// The view of one member at one moment.
 #[derive(Debug, Serialize)]

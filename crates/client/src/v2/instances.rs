@@ -54,7 +54,7 @@ pub struct InstanceJson {
 impl InstanceJson {
     /// Whether the instance gets no calls only because it is on the loopback address of another machine.
     pub fn is_on_remote_loopback(&self) -> bool {
-        self.unhealthy_reason.as_deref() == Some(crate::output::calls::LOOPBACK)
+        self.unhealthy_reason.as_deref() == Some(crate::verdicts::calls::LOOPBACK)
     }
 
     /// The instance with the health that it has on its own machine, which is the same at all agents.

@@ -6,6 +6,8 @@ use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use tidings_core::collect::CollectTree as _;
+use tidings_core::effect::Partition;
 use tidings_core::membership::MemberState;
 use tidings_core::records::MemberTags;
 
@@ -115,6 +117,13 @@ pub struct SplitNamesJson(pub Vec<Arc<str>>);
 /// The number of unreachable members (`lost`) and of others (`kept`) in each known zone; 32 zones at most.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SplitZonesJson(pub BTreeMap<Arc<str>, PartitionSidesJson>);
+
+impl From<&Partition> for SplitZonesJson {
+    fn from(split: &Partition) -> Self {
+        let zones = split.zones.iter();
+        Self(zones.map(|(zone, &(lost, kept))| (Arc::clone(zone), PartitionSidesJson { lost, kept })).collect_tree())
+    }
+}
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]

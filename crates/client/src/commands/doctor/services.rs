@@ -8,9 +8,9 @@ use tidings_core::records::{Instance, InstanceStatus};
 use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::outages::{gone, outage_name};
 use crate::commands::situation;
-use crate::output::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 use crate::output::notices::{ClusterNotices, service_arguments};
 use crate::v2::{AddressMismatchesJson, InstanceJson, ServiceSummaryJson, ServicesJson, StatsJson, ViewJson};
+use crate::verdicts::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 
 pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson) {
     let names = |is_meant: &dyn Fn(&ServiceSummaryJson) -> bool| -> Vec<String> {
