@@ -173,7 +173,9 @@ impl LongRuns {
         let ejections = total(&outcomes, "ejections") - total(&outcomes, "ejections_at_start");
         let hours = RUNS as f64 * long.lasts.0.as_secs_f64() / 3_600.0;
         let per_hour = (count_above(ejections as u64) / hours).max(rare_ejections_per_hour_above(scenario));
-        let quiet = runs(&Scenario { lasts: Span::from_secs(AGE_S), ..scenario.clone() }, RUNS);
+        let mut short = scenario.clone();
+        short.lasts = Span::from_secs(AGE_S);
+        let quiet = runs(&short, RUNS);
         let bytes = total(&quiet, "bytes_per_s_mean") + total(&quiet, "packets_per_s_mean") * PACKET_OVERHEAD_BYTES;
         Self { detections_ms, ejections_per_month_above: per_hour * HOURS_PER_MONTH, bytes_per_s: bytes / RUNS as f64 }
     }

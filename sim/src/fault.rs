@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::timeline::StepVariant;
 use crate::units::{Share, Span};
 use crate::world::{HostIndex, World, WorldCounters};
 
@@ -100,6 +99,12 @@ pub enum WorldFault {
     LossAt(Vec<HostIndex>, Share),
     /// Machines stand still: timers and packets wait, and host probes get no answer.
     Freeze(Vec<HostIndex>),
+    /// Processes stand still, while their hosts answer host probes.
+    Stop(Vec<HostIndex>),
+    /// Hosts get new addresses.
+    Readdress(Vec<HostIndex>),
+    /// Members advertise an address at which no other reaches them.
+    Misadvertise(Vec<HostIndex>),
     /// Processes run on, but the packets that they send or receive wait.
     Block(Vec<HostIndex>),
     /// Each of these hosts is cut off from every other host, but its process runs on.
@@ -133,6 +138,9 @@ impl WorldFault {
             Self::Loss(_) => "loss",
             Self::LossAt(..) => "loss_at",
             Self::Freeze(_) => "freeze",
+            Self::Stop(_) => "stop",
+            Self::Readdress(_) => "readdress",
+            Self::Misadvertise(_) => "misadvertise",
             Self::Block(_) => "block",
             Self::Isolate(_) => "isolate",
             Self::Refuse(_) => "refuse",
@@ -150,10 +158,11 @@ impl WorldFault {
             Self::Crash(_) | Self::Kill(_) | Self::Restart(..) | Self::Leave(_) | Self::Drain(_) | Self::Busy(_) => {
                 return None;
             }
+            Self::Readdress(_) | Self::Misadvertise(_) => return None,
             Self::Split(_) | Self::Cut(..) | Self::Isolate(_) => ("datagrams stopped", fates.cut),
             Self::Loss(_) | Self::LossAt(..) => ("datagrams lost", fates.lost),
             Self::Refuse(_) => ("datagrams refused", fates.refused),
-            Self::Freeze(_) => ("packets and wake-ups held", fates.held + fates.wakes_missed),
+            Self::Freeze(_) | Self::Stop(_) => ("packets and wake-ups held", fates.held + fates.wakes_missed),
             Self::Block(_) => ("packets held", fates.held),
             Self::Slow(..) | Self::Reroute(..) => ("packets slowed", fates.slowed),
             Self::ClockRate(..) => ("inputs with a wrong clock", fates.skewed_inputs),
@@ -187,7 +196,7 @@ impl WorldFault {
             Self::Busy(share) => world.set_busy(share.0),
             _ => {}
         }
-        Ok(ActiveFault { fault: self.clone(), variant: None, before })
+        Ok(ActiveFault { fault: self.clone(), before })
     }
 
     /// The hosts that the fault affects one by one. `None` for faults of links, partitions and the shared machine.
@@ -200,6 +209,9 @@ impl WorldFault {
             | Self::Drain(hosts)
             | Self::LossAt(hosts, _)
             | Self::Freeze(hosts)
+            | Self::Stop(hosts)
+            | Self::Readdress(hosts)
+            | Self::Misadvertise(hosts)
             | Self::Block(hosts)
             | Self::Isolate(hosts)
             | Self::Refuse(hosts)
@@ -219,7 +231,13 @@ impl WorldFault {
         }
         let needs_process = matches!(
             self,
-            Self::Crash(_) | Self::Kill(_) | Self::Leave(_) | Self::Drain(_) | Self::Freeze(_) | Self::Block(_)
+            Self::Crash(_)
+                | Self::Kill(_)
+                | Self::Leave(_)
+                | Self::Drain(_)
+                | Self::Freeze(_)
+                | Self::Stop(_)
+                | Self::Block(_)
         );
         let runs = match self {
             Self::Crash(_) | Self::Kill(_) => world.node(host).is_some(),
@@ -252,6 +270,9 @@ impl WorldFault {
             }
             Self::LossAt(_, share) => world.set_loss_at(host, share.0),
             Self::Freeze(_) => world.freeze(host),
+            Self::Stop(_) => world.pause_process(host),
+            Self::Readdress(_) => world.readdress(host),
+            Self::Misadvertise(_) => world.set_misadvertising(host, true),
             Self::Block(_) => world.block(host),
             Self::Isolate(_) => world.set_isolated(host, true),
             Self::Refuse(_) => world.set_refusing(host, true),
@@ -265,57 +286,32 @@ impl WorldFault {
     }
 }
 
-/// Injects `variant` in place of `fault`, at the same hosts.
-pub(crate) fn inject_variant(
-    variant: StepVariant,
-    fault: &WorldFault,
-    world: &mut World,
-) -> Result<ActiveFault, FaultError> {
-    let what = variant.name();
-    let hosts = fault.hosts().filter(|hosts| !hosts.is_empty()).ok_or(FaultError::NoHosts { what })?;
-    if let Some(&host) = hosts.iter().find(|host| fault.check_host(**host, world).is_err()) {
-        return Err(FaultError::NotRunning { what, host });
-    }
-    let before = fault.effect_counter(&world.fates()).map_or(0, |(_, count)| count);
-    for &host in hosts {
-        match variant {
-            StepVariant::Stop => world.pause_process(host),
-            StepVariant::Readdress => world.readdress(host),
-            StepVariant::Misadvertise => world.set_misadvertising(host, true),
-        }
-    }
-    Ok(ActiveFault { fault: fault.clone(), variant: Some(variant), before })
-}
-
 /// A fault that was injected. Faults that last can be ended with [`end`](Self::end).
 #[derive(Clone, Debug)]
 pub struct ActiveFault {
     fault: WorldFault,
-    variant: Option<StepVariant>,
     before: u64,
 }
 
 impl ActiveFault {
     /// The name of the fault in scenarios and messages.
     pub(crate) fn name(&self) -> &'static str {
-        self.variant.map_or(self.fault.name(), StepVariant::name)
+        self.fault.name()
     }
 
     /// Ends the fault. Its consequences stay: crashed hosts stay down.
     pub fn end(&self, world: &mut World) {
         match &self.fault {
-            WorldFault::Isolate(hosts) if self.variant == Some(StepVariant::Misadvertise) => {
-                for &host in hosts {
-                    world.set_misadvertising(host, false);
-                }
-            }
+            WorldFault::Misadvertise(hosts) => hosts.iter().for_each(|&host| world.set_misadvertising(host, false)),
             WorldFault::Split(_) => world.end_partition(),
             WorldFault::Cut(from, to) => pairs(from, to).for_each(|(from, to)| world.end_cut(from, to)),
             WorldFault::Reroute(one, other, _) => reroute(world, one, other, Duration::ZERO),
             WorldFault::Loss(_) => world.set_loss(0.0),
             WorldFault::Busy(_) => world.set_busy(0.0),
             WorldFault::LossAt(hosts, _) => hosts.iter().for_each(|&host| world.set_loss_at(host, 0.0)),
-            WorldFault::Freeze(hosts) | WorldFault::Block(hosts) => hosts.iter().for_each(|&host| world.resume(host)),
+            WorldFault::Freeze(hosts) | WorldFault::Stop(hosts) | WorldFault::Block(hosts) => {
+                hosts.iter().for_each(|&host| world.resume(host));
+            }
             WorldFault::Isolate(hosts) => hosts.iter().for_each(|&host| world.set_isolated(host, false)),
             WorldFault::Refuse(hosts) => hosts.iter().for_each(|&host| world.set_refusing(host, false)),
             WorldFault::Slow(hosts, _) => hosts.iter().for_each(|&host| world.set_slowness(host, Duration::ZERO)),
@@ -326,6 +322,7 @@ impl ActiveFault {
             | WorldFault::Restart(..)
             | WorldFault::Leave(_)
             | WorldFault::Drain(_)
+            | WorldFault::Readdress(_)
             | WorldFault::ClockStep(..) => {}
         }
     }
@@ -336,8 +333,6 @@ impl ActiveFault {
     /// The error names the counter that would have shown an effect.
     pub fn had_effect(&self, world: &World) -> Result<(), FaultError> {
         match self.fault.effect_counter(&world.fates()) {
-            // A change of address takes effect at once.
-            _ if matches!(self.variant, Some(StepVariant::Readdress | StepVariant::Misadvertise)) => Ok(()),
             Some((shows, count)) if count <= self.before => Err(FaultError::NoEffect { what: self.name(), shows }),
             _ => Ok(()),
         }

@@ -12,7 +12,6 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::process::Process;
 use crate::scenario::settings::unquoted;
-use crate::timeline::StepVariant;
 use crate::units::Share;
 use crate::world::{HostIndex, World};
 
@@ -38,8 +37,6 @@ const TERM_WORDS_MAX: usize = 16;
 pub struct HostSelector {
     text: String,
     terms: Vec<HostTerm>,
-    /// Gives the step with these hosts another action.
-    pub(crate) variant: Option<StepVariant>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -160,7 +157,7 @@ impl HostSelector {
     pub fn of(hosts: &[HostIndex]) -> Self {
         let text = hosts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let terms = hosts.iter().map(|&host| HostTerm::Range(host, host)).collect();
-        Self { text, terms, variant: None }
+        Self { text, terms }
     }
 
     /// Chooses the hosts, and returns them in the order of their numbers. `planned` is the number of hosts that the
@@ -293,7 +290,7 @@ impl TryFrom<String> for HostSelector {
         if terms.is_empty() {
             return Err(HostSelectorError::Unreadable(text));
         }
-        Ok(Self { text, terms, variant: None })
+        Ok(Self { text, terms })
     }
 }
 

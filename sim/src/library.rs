@@ -256,7 +256,7 @@ pub fn short() -> Vec<(&'static str, Scenario)> {
             && scenario.lasts.0 <= SHORT_LASTS
             && registered(scenario) <= SHORT_REGISTERED
             && scenario.mode == ModeName::Tidings
-            && scenario.regions().is_none()
+            && scenario.regions.is_none()
             && scenario.known_to_fail.is_none()
     };
     let mut short: Vec<_> = all.filter(|(_, scenario)| is_short(scenario)).collect();

@@ -18,70 +18,24 @@ const CANARIES_APART: Duration = Duration::from_secs(12);
 macro_rules! steps {
     ($($(#[$doc:meta])+ $name:ident: $kind:ty,)+) => {
         /// One step of the timeline: exactly one action, with its time, duration and repetitions.
-        ///
-        /// The action `stop` has no field of its own, see [`Step::stop`]. Nor have `readdress` and `misadvertise`,
-        /// whose hosts are kept in `isolate`.
         #[derive(Clone, Default, Debug, Serialize, Deserialize)]
-        #[serde(try_from = "WrittenStep", into = "WrittenStep")]
+        #[serde(default, deny_unknown_fields, expecting = "a table")]
         pub struct Step {
             /// When the step happens, counted from the beginning of the timeline.
             pub at: Span,
             /// How long a fault lasts. `None`: the fault lasts until the timeline ends.
+            #[serde(skip_serializing_if = "Option::is_none")]
             pub lasts: Option<Span>,
             /// Interval at which the step is repeated. `None`: it happens once.
+            #[serde(skip_serializing_if = "Option::is_none")]
             pub every: Option<Span>,
             /// How often a repeated step happens in all. `None`: the step is repeated until the timeline ends.
+            #[serde(skip_serializing_if = "Option::is_none")]
             pub times: Option<u32>,
             /// The saved state that hosts still have when they start again.
+            #[serde(skip_serializing_if = "Option::is_none")]
             pub with: Option<RestartWith>,
-            $($(#[$doc])+ pub $name: Option<$kind>,)+
-        }
-
-        /// A step as a file has it, where each [`StepVariant`] is a key like the other actions.
-        #[derive(Default, Serialize, Deserialize)]
-        #[serde(default, deny_unknown_fields, rename = "Step", expecting = "a table")]
-        struct WrittenStep {
-            at: Span,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            lasts: Option<Span>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            every: Option<Span>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            times: Option<u32>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            with: Option<RestartWith>,
-            $(#[serde(skip_serializing_if = "Option::is_none")] $name: Option<$kind>,)+
-            #[serde(skip_serializing_if = "Option::is_none")]
-            stop: Option<HostSelector>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            readdress: Option<HostSelector>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            misadvertise: Option<HostSelector>,
-        }
-
-        impl From<Step> for WrittenStep {
-            fn from(mut step: Step) -> Self {
-                let [stop, readdress, misadvertise] = StepVariant::ALL.map(|variant| variant.take_from(&mut step));
-                let Step { at, lasts, every, times, with, $($name),+ } = step;
-                Self { at, lasts, every, times, with, $($name,)+ stop, readdress, misadvertise }
-            }
-        }
-
-        impl TryFrom<WrittenStep> for Step {
-            type Error = String;
-
-            fn try_from(written: WrittenStep) -> Result<Self, Self::Error> {
-                let WrittenStep { at, lasts, every, times, with, $($name,)+ stop, readdress, misadvertise } = written;
-                let mut step = Self { at, lasts, every, times, with, $($name),+ };
-                for (variant, hosts) in StepVariant::ALL.into_iter().zip([stop, readdress, misadvertise]) {
-                    let Some(hosts) = hosts else { continue };
-                    if let Some(act) = step.acts().first() {
-                        return Err(format!("a step cannot have both {act} and {}: write two steps", variant.name()));
-                    }
-                    variant.put_into(&mut step, hosts);
-                }
-                Ok(step)
-            }
+            $($(#[$doc])+ #[serde(skip_serializing_if = "Option::is_none")] pub $name: Option<$kind>,)+
         }
 
         impl Step {
@@ -89,14 +43,11 @@ macro_rules! steps {
             pub(crate) fn acts(&self) -> Vec<&'static str> {
                 let mut acts = Vec::new();
                 $(if self.$name.is_some() { acts.push(stringify!($name)); })+
-                if let ([act], Some(variant)) = (&mut acts[..], self.variant()) {
-                    *act = variant.name();
-                }
                 acts
             }
 
             /// The names of all actions.
-            pub const ACTS: &'static [&'static str] = &[$(stringify!($name),)+ "stop", "readdress", "misadvertise"];
+            pub const ACTS: &'static [&'static str] = &[$(stringify!($name)),+];
         }
     };
 }
@@ -168,22 +119,18 @@ steps! {
     canary: HostSelector,
     /// All views must become equal and true within this time after the beginning of the step.
     settle_within: Span,
+    /// Processes stand still, while their hosts answer host probes.
+    stop: HostSelector,
+    /// Hosts get new addresses.
+    readdress: HostSelector,
+    /// Members advertise an address at which no other reaches them.
+    misadvertise: HostSelector,
 }
 
 impl Step {
-    /// The step `stop`: processes stand still, while their hosts answer host probes. The hosts are kept in
-    /// [`freeze`](Self::freeze).
-    pub fn stop(hosts: HostSelector) -> Self {
-        StepVariant::Stop.step(hosts)
-    }
-
-    /// Whether the step pauses processes, and not their machines.
-    pub fn is_stop(&self) -> bool {
-        self.variant() == Some(StepVariant::Stop)
-    }
-
-    pub(crate) fn variant(&self) -> Option<StepVariant> {
-        self.freeze.as_ref().or(self.isolate.as_ref())?.variant
+    /// The hosts whose processes or whole machines stand still.
+    pub(crate) fn paused(&self) -> Option<&HostSelector> {
+        self.freeze.as_ref().or(self.stop.as_ref())
     }
 
     /// Checks that the step is valid in this scenario.
@@ -217,12 +164,12 @@ impl Step {
         if self.lasts.is_some() && !(self.goes_on() || ["crash", "kill"].contains(&act)) {
             return Err(format!("{act} happens at once and cannot have lasts"));
         }
-        if let (Some(take), Some(regions)) = (&self.take_address, scenario.regions())
+        if let (Some(take), Some(regions)) = (&self.take_address, scenario.regions.as_ref())
             && !regions.layout().joins(take.host, take.of)
         {
             return Err(format!("take_address: hosts {} and {} must be in the same region", take.host, take.of));
         }
-        let changes_address = matches!(self.variant(), Some(StepVariant::Readdress | StepVariant::Misadvertise));
+        let changes_address = self.readdress.is_some() || self.misadvertise.is_some();
         if changes_address && scenario.mode == ModeName::Foca {
             return Err(format!("plain foca cannot change its address: remove mode or {act}"));
         }
@@ -298,6 +245,12 @@ impl Step {
             WorldFault::LossAt(choose(&loss.hosts)?, loss.share)
         } else if let Some(hosts) = &self.freeze {
             WorldFault::Freeze(choose(hosts)?)
+        } else if let Some(hosts) = &self.stop {
+            WorldFault::Stop(choose(hosts)?)
+        } else if let Some(hosts) = &self.readdress {
+            WorldFault::Readdress(choose(hosts)?)
+        } else if let Some(hosts) = &self.misadvertise {
+            WorldFault::Misadvertise(choose(hosts)?)
         } else if let Some(hosts) = &self.block {
             WorldFault::Block(choose(hosts)?)
         } else if let Some(hosts) = &self.isolate {
@@ -318,52 +271,6 @@ impl Step {
             return Ok(None);
         };
         Ok(Some(fault))
-    }
-}
-
-/// The actions that share a field of [`Step`] with another action, because that is a closed type of a release.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum StepVariant {
-    /// Processes stand still, while their hosts answer host probes.
-    Stop,
-    /// Hosts get new addresses.
-    Readdress,
-    /// Members advertise an address at which no other reaches them.
-    Misadvertise,
-}
-
-impl StepVariant {
-    const ALL: [Self; 3] = [Self::Stop, Self::Readdress, Self::Misadvertise];
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Stop => "stop",
-            Self::Readdress => "readdress",
-            Self::Misadvertise => "misadvertise",
-        }
-    }
-
-    /// A step with this action at these hosts.
-    pub(crate) fn step(self, hosts: HostSelector) -> Step {
-        let mut step = Step::default();
-        self.put_into(&mut step, hosts);
-        step
-    }
-
-    fn put_into(self, step: &mut Step, mut hosts: HostSelector) {
-        hosts.variant = Some(self);
-        *self.field(step) = Some(hosts);
-    }
-
-    fn take_from(self, step: &mut Step) -> Option<HostSelector> {
-        self.field(step).take_if(|hosts| hosts.variant == Some(self))
-    }
-
-    const fn field(self, step: &mut Step) -> &mut Option<HostSelector> {
-        match self {
-            Self::Stop => &mut step.freeze,
-            Self::Readdress | Self::Misadvertise => &mut step.isolate,
-        }
     }
 }
 

@@ -190,7 +190,7 @@ pub fn write_shrunk(scenario: &Scenario, seed: u64, dir: &Path) -> io::Result<St
 
 /// Gives the members of a scenario identities.
 pub fn with_identities(mut scenario: Scenario) -> Scenario {
-    scenario.tuning.identities = Some(IdentitiesConfig::default());
+    scenario.identities = Some(IdentitiesConfig::default());
     scenario
 }
 
@@ -257,6 +257,9 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
             jitter: None,
             pairs: Vec::new(),
         },
+        regions: None,
+        identities: None,
+        messaging: None,
         tuning: TuningSpec::default(),
         foca: FocaSettings::default(),
         groups: std::collections::BTreeMap::new(),
@@ -546,7 +549,8 @@ mod tests {
         let is_drawn = |without: &[FaultKind], is_meant: fn(&Step) -> bool| {
             (0..200).any(|seed| draw(seed, without).timeline.iter().map(Spanned::get_ref).any(is_meant))
         };
-        assert!(is_drawn(&[], Step::is_stop) && !is_drawn(&[FaultKind::Pauses], Step::is_stop));
+        let is_stop = |step: &Step| step.stop.is_some();
+        assert!(is_drawn(&[], is_stop) && !is_drawn(&[FaultKind::Pauses], is_stop));
         let recurs = |step: &Step| step.cut.is_some() && step.every.is_some();
         assert!(is_drawn(&[FaultKind::Apart], recurs) && !is_drawn(&[FaultKind::Apart, FaultKind::Cut], recurs));
     }

@@ -17,7 +17,7 @@ use crate::fault::RestartWith;
 use crate::hosts::HostSelector;
 use crate::link::Preset;
 use crate::scenario::{Scenario, Workload};
-use crate::timeline::{CutDirection, LossAt, Step, StepVariant};
+use crate::timeline::{CutDirection, LossAt, Step};
 use crate::units::{Share, Span};
 use crate::world::HostIndex;
 
@@ -182,10 +182,10 @@ impl RandomTimeline {
             ClusterEvent::NewAddress if place.host == LASTING_SEED => return place,
             ClusterEvent::Drain => Step { drain: Some(host), ..Step::default() },
             ClusterEvent::Death => self.kill_or_crash(host),
-            ClusterEvent::NewAddress => StepVariant::Readdress.step(host),
-            ClusterEvent::WrongAddress => StepVariant::Misadvertise.step(host),
+            ClusterEvent::NewAddress => Step { readdress: Some(host), ..Step::default() },
+            ClusterEvent::WrongAddress => Step { misadvertise: Some(host), ..Step::default() },
             ClusterEvent::Freeze => Step { freeze: Some(host), ..Step::default() },
-            ClusterEvent::Stop => Step::stop(host),
+            ClusterEvent::Stop => Step { stop: Some(host), ..Step::default() },
             ClusterEvent::Loss => Step { loss: Some(self.percent(1..50)), ..Step::default() },
             ClusterEvent::LossAtHost => {
                 Step { loss_at: Some(LossAt { hosts: host, share: self.percent(20..95) }), ..Step::default() }

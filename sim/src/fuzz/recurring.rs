@@ -43,7 +43,8 @@ fn process_pauses(at_ms: u64, nodes: usize, rng: &mut Xoshiro256PlusPlus) -> Ste
         lasts: Some(Span::from_millis(lasts_ms)),
         every: Some(Span::from_millis(lasts_ms + rng.random_range(200..10_000))),
         times: Some(rng.random_range(1..12)),
-        ..Step::stop(paused)
+        stop: Some(paused),
+        ..Step::default()
     }
 }
 

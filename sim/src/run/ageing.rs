@@ -93,7 +93,7 @@ impl Runner<'_> {
                 None => world.resume(host),
                 Some(_) if !world.ground_truth().runs_normally(host) => {}
                 Some((step, length)) => {
-                    if step.is_stop() {
+                    if step.stop.is_some() {
                         world.pause_process(host);
                     } else {
                         world.freeze(host);

@@ -258,8 +258,8 @@ impl fmt::Display for Answer<'_> {
     }
 }
 
-const fn is_pause(step: &Step) -> bool {
-    step.freeze.is_some() || step.block.is_some()
+fn is_pause(step: &Step) -> bool {
+    step.paused().is_some() || step.block.is_some()
 }
 
 /// The failure of a limit begins with the name of its figure.

@@ -11,7 +11,7 @@ use tidings_core::time::Time;
 
 use super::cuts::{OneWayCut, OneWayCuts};
 use super::programs::{ProgramAction, ScenarioPrograms};
-use crate::fault::{ActiveFault, RestartWith, WorldFault, inject_variant, pairs};
+use crate::fault::{ActiveFault, RestartWith, WorldFault, pairs};
 use crate::hosts::HostSelector;
 use crate::link::{Delay, LinkConfig};
 use crate::queue::Queue;
@@ -79,13 +79,13 @@ impl<'a> ScenarioCluster<'a> {
             ..WorldConfig::new(seed)
         };
         let mut world = World::new(config);
-        if let Some(identities) = scenario.tuning.identities {
+        if let Some(identities) = scenario.identities {
             world.set_identities(identities);
         }
-        if let Some(load) = scenario.tuning.messaging {
+        if let Some(load) = scenario.messaging {
             world.run_messaging_programs(load, MessageRetention::USUAL);
         }
-        if let Some(regions) = scenario.regions() {
+        if let Some(regions) = scenario.regions.as_ref() {
             world.set_regions(regions);
         }
         Self {
@@ -149,7 +149,7 @@ impl<'a> ScenarioCluster<'a> {
         self.begin = begin;
         self.end = begin + span;
         self.world.begin_timeline();
-        if self.scenario.regions().is_some_and(|regions| regions.loss.0 > 0.0) {
+        if self.scenario.regions.as_ref().is_some_and(|regions| regions.loss.0 > 0.0) {
             self.faults_until = self.end;
         }
         for (index, step) in self.scenario.timeline.iter().enumerate() {
@@ -167,7 +167,7 @@ impl<'a> ScenarioCluster<'a> {
         ] {
             self.plan_at_random(per_s, &PlannedAction::Program(action));
         }
-        for (action, _, per_s) in self.scenario.tuning.messaging.iter().flat_map(MessagingLoad::rates) {
+        for (action, _, per_s) in self.scenario.messaging.iter().flat_map(MessagingLoad::rates) {
             self.plan_at_random(per_s, &PlannedAction::Messaging(action));
         }
         self.plan(begin, PlannedAction::Sample);
@@ -269,11 +269,7 @@ impl<'a> ScenarioCluster<'a> {
 
     /// Injects the fault of a step, and plans its end.
     pub(super) fn begin_fault(&mut self, fault: &WorldFault, step: &Step) -> Result<(), String> {
-        let injected = match step.variant() {
-            Some(variant) => inject_variant(variant, fault, &mut self.world),
-            None => fault.inject(&mut self.world),
-        };
-        let lasting = injected.map_err(|error| error.to_string())?;
+        let lasting = fault.inject(&mut self.world).map_err(|error| error.to_string())?;
         if let WorldFault::Restart(hosts, _) = fault {
             for &host in hosts {
                 self.programs.start(host, &mut self.world)?;
@@ -296,7 +292,13 @@ impl<'a> ScenarioCluster<'a> {
                 self.faults.insert(self.faults_begun, lasting);
                 if let Some(ends) = ends {
                     self.plan(ends, PlannedAction::End(self.faults_begun));
-                    if matches!(fault, WorldFault::Split(_) | WorldFault::Cut(..) | WorldFault::Isolate(_)) {
+                    if matches!(
+                        fault,
+                        WorldFault::Split(_)
+                            | WorldFault::Cut(..)
+                            | WorldFault::Isolate(_)
+                            | WorldFault::Misadvertise(_)
+                    ) {
                         self.partition_ends.insert((ends, self.faults_begun));
                     }
                 }

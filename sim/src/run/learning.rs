@@ -24,13 +24,13 @@ pub(super) struct LearningWatch {
 
 /// The length of the pauses of this step, if they are repeated and short enough for a member to measure them.
 pub(crate) fn learnable_pause(step: &Step) -> Option<Duration> {
-    let (lasts, _) = step.lasts.zip(step.every).filter(|_| step.freeze.is_some())?;
+    let (lasts, _) = step.lasts.zip(step.every).filter(|_| step.paused().is_some())?;
     Some(lasts.0).filter(|lasts| *lasts <= STALL_FIGURE_MAX)
 }
 
 /// Whether this step has pauses that members never learn.
 pub(crate) fn has_unlearnable_pause(step: &Step) -> bool {
-    (step.freeze.is_some() || step.block.is_some()) && learnable_pause(step).is_none()
+    (step.paused().is_some() || step.block.is_some()) && learnable_pause(step).is_none()
 }
 
 /// The learnable pauses that the settings do not wait out, each with its members. There are none beside other pauses,
@@ -41,8 +41,9 @@ pub(crate) fn pauses_to_learn(scenario: &Scenario) -> Vec<(HostSelector, Duratio
     }
     let settings = scenario.tuning.tuning().detector;
     let uncovered = |step: &Step| {
-        let allowed = settings.machine_pause.max(if step.is_stop() { settings.process_pause } else { Duration::ZERO });
-        step.freeze.clone().zip(learnable_pause(step).filter(|length| *length > allowed))
+        let allowed =
+            settings.machine_pause.max(if step.stop.is_some() { settings.process_pause } else { Duration::ZERO });
+        step.paused().cloned().zip(learnable_pause(step).filter(|length| *length > allowed))
     };
     scenario.timeline.iter().filter_map(|step| uncovered(step.get_ref())).collect()
 }

@@ -350,10 +350,7 @@ impl<'a> Runner<'a> {
     fn run_step(&mut self, step: &Step, index: usize, time: u32) -> Result<(), String> {
         self.cluster.repeat(step, index, time);
         if let Some(fault) = self.cluster.fault_of(step)? {
-            self.mark(self.cluster.world.now(), || match step.variant().zip(fault.hosts()) {
-                Some((variant, hosts)) => format!("{variant:?}({hosts:?})"),
-                None => format!("{fault:?}"),
-            });
+            self.mark(self.cluster.world.now(), || format!("{fault:?}"));
             return self.cluster.begin_fault(&fault, step);
         }
         if step.disturbs() {

@@ -31,15 +31,15 @@ type Checked<T = ()> = Result<T, ScenarioMistake>;
 /// Returns the first mistake of the scenario.
 pub(super) fn check(scenario: &Scenario) -> Checked {
     check_waits(scenario)?;
-    scenario.regions().map_or(Ok(()), |regions| check_regions(scenario, regions))?;
+    scenario.regions.as_ref().map_or(Ok(()), |regions| check_regions(scenario, regions))?;
     check_topology(scenario)?;
     check_foca(scenario)?;
     let known = check_groups(scenario)?;
     // With regions, each must be able to import all others.
-    let instances_max = scenario.regions().map_or(RECORDS_MAX, |_| IMPORTS_MAX);
+    let instances_max = scenario.regions.as_ref().map_or(RECORDS_MAX, |_| IMPORTS_MAX);
     let mut load = ScenarioLoad { hosts: known.count as f64, instances_max, ..ScenarioLoad::default() };
     check_workload(scenario, &mut load)?;
-    scenario.tuning.messaging.map_or(Ok(()), |messaging| check_messaging(scenario, &messaging, known.count))?;
+    scenario.messaging.map_or(Ok(()), |messaging| check_messaging(scenario, &messaging, known.count))?;
     for (path, step) in steps(scenario) {
         check_step(scenario, &path, step)?;
         load.add_step(scenario, &known, &path, step)?;
@@ -159,7 +159,7 @@ fn check_groups(scenario: &Scenario) -> Checked<KnownHosts> {
         })?;
         known.groups.insert(name.clone(), size);
     }
-    let hosts_max = scenario.regions().map_or(SCENARIO_HOSTS_MAX, |_| REGION_HOSTS_MAX);
+    let hosts_max = scenario.regions.as_ref().map_or(SCENARIO_HOSTS_MAX, |_| REGION_HOSTS_MAX);
     for (path, step) in steps(scenario) {
         let hosts = known.count as f64 + step.join.unwrap_or(0) as f64 * step.times_within(scenario.lasts);
         at_most(&format!("{path}.join"), "hosts", hosts, hosts_max)?;
@@ -204,7 +204,7 @@ fn check_workload(scenario: &Scenario, load: &mut ScenarioLoad) -> Checked {
 }
 
 fn check_messaging(scenario: &Scenario, load: &MessagingLoad, hosts: usize) -> Checked {
-    if scenario.mode != ModeName::Tidings || scenario.regions().is_some() {
+    if scenario.mode != ModeName::Tidings || scenario.regions.is_some() {
         return Err(mistake(
             "messaging",
             "[messaging] needs one cluster of tidings, without foca or [regions]".to_owned(),

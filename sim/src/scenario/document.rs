@@ -13,7 +13,6 @@ use super::settings::{DERIVING, current_name, unquoted};
 use super::{Scenario, ScenarioError, checks};
 use crate::glossary;
 use crate::link::{LinkConfig, Preset};
-use crate::world::{IdentitiesConfig, MessagingLoad, RegionsConfig};
 
 /// The place of a value that does not come from the file.
 const NOWHERE: Range<usize> = usize::MAX..usize::MAX;
@@ -67,30 +66,11 @@ fn scenario_of(text: &str, changes: &[(String, &str)]) -> Result<Scenario, Misre
     complete_links(&mut root, foreign_item(&preset_link));
     tables_in(&mut root, "timeline").for_each(list_the_only_side);
     let limits = tables_in(&mut root, "expect").map(take_limits_with_units).collect::<Result<Vec<_>, _>>()?;
-    let mut scenario = deserialize(root.clone())?;
+    let mut scenario = Scenario::deserialize(Deserializer::from(Spanned::new(0..0, root.clone())))?;
     for (expect, [at_least, at_most]) in scenario.expect.iter_mut().zip(limits) {
         (expect.at_least, expect.at_most) = (expect.at_least.or(at_least), expect.at_most.or(at_most));
     }
     checks::check(&scenario).map_err(|mistake| Misread(place_of(root, &mistake.path), mistake.what))?;
-    Ok(scenario)
-}
-
-fn deserialize(mut root: DeTable<'_>) -> Result<Scenario, Misread> {
-    let regions = root.remove("regions").map(|table| RegionsConfig::deserialize(table.into_deserializer()));
-    let regions = regions.transpose()?;
-    let identities = root.remove("identities").map(|table| IdentitiesConfig::deserialize(table.into_deserializer()));
-    let messaging = root.remove("messaging").map(|table| MessagingLoad::deserialize(table.into_deserializer()));
-    let mut scenario = Scenario::deserialize(Deserializer::from(Spanned::new(0..0, root))).map_err(|error| {
-        // serde does not know these keys, and would leave them out of those that it expects.
-        let Misread(place, what) = error.into();
-        Misread(
-            place,
-            what.replace("`topology`, `tuning`", "`topology`, `regions`, `identities`, `messaging`, `tuning`"),
-        )
-    })?;
-    scenario.tuning.regions = regions;
-    scenario.tuning.identities = identities.transpose()?;
-    scenario.tuning.messaging = messaging.transpose()?;
     Ok(scenario)
 }
 

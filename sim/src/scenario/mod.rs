@@ -20,14 +20,11 @@ use crate::hosts::HostSelector;
 use crate::link::{LinkConfig, Network, Preset};
 use crate::timeline;
 use crate::units::{Share, Size, Span};
-use crate::world::{HostSoftware, RegionsConfig};
+use crate::world::{HostSoftware, IdentitiesConfig, MessagingLoad, RegionsConfig};
 
 pub use settings::TuningSpec;
 
 /// A scenario file after parsing and validation.
-///
-/// The tables `[regions]`, `[identities]` and `[messaging]` go with [`tuning`](Self::tuning). Only
-/// [`parse`](Self::parse) reads them, and only [`to_toml`](Self::to_toml) writes them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
@@ -45,6 +42,15 @@ pub struct Scenario {
     pub drawn: bool,
     /// The hosts, and the network between them.
     pub topology: Topology,
+    /// The regions. `None` if all hosts form one cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) regions: Option<RegionsConfig>,
+    /// The identities of the members, if they have any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) identities: Option<IdentitiesConfig>,
+    /// The values, messages and queries that the programs send.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) messaging: Option<MessagingLoad>,
     /// Settings of tidings, for `mode = "tidings"`.
     #[serde(default)]
     pub tuning: TuningSpec,
@@ -261,18 +267,7 @@ impl Scenario {
 
     /// The scenario as the text of a TOML file.
     pub fn to_toml(&self) -> String {
-        const HAS_FORM: &str = "every part of a scenario has a form in TOML";
-        let regions = self.regions().map(|regions| toml::to_string(regions).expect(HAS_FORM));
-        let identities = self.tuning.identities.map(|identities| toml::to_string(&identities).expect(HAS_FORM));
-        let messaging = self.tuning.messaging.map(|load| toml::to_string(&load).expect(HAS_FORM));
-        let table = |name, keys: Option<String>| keys.map(|keys| format!("\n[{name}]\n{keys}")).unwrap_or_default();
-        let tables = [table("regions", regions), table("identities", identities), table("messaging", messaging)];
-        toml::to_string(self).expect(HAS_FORM) + &tables.concat()
-    }
-
-    /// The regions. `None` if all hosts form one cluster.
-    pub(crate) const fn regions(&self) -> Option<&RegionsConfig> {
-        self.tuning.regions.as_ref()
+        toml::to_string(self).expect("every part of a scenario has a form in TOML")
     }
 
     /// The network that the topology describes.
@@ -292,7 +287,7 @@ impl Scenario {
         if let Some(jitter) = topology.jitter {
             network.jitter = jitter;
         }
-        if let Some(regions) = self.regions() {
+        if let Some(regions) = self.regions.as_ref() {
             network.zones.clone_from(&regions.names);
         }
         network

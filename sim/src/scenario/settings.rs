@@ -10,7 +10,6 @@ use tidings_core::settings::profile::Profile;
 use tidings_core::settings::{SETTINGS, Setting, SettingValue};
 
 use crate::units::Span;
-use crate::world::{IdentitiesConfig, MessagingLoad, RegionsConfig};
 
 /// The settings from which the others are derived. As in `tidings.toml`, they may also stand at the top level.
 pub(crate) const DERIVING: [&str; 2] = ["profile", "detect_within"];
@@ -22,12 +21,6 @@ pub struct TuningSpec {
     detect_within: Option<Span>,
     explicit: Vec<(&'static Setting, SettingValue)>,
     resolved: Tuning,
-    /// The table `[regions]`. It is kept here because [`Scenario`](super::Scenario) is a closed type of a release.
-    pub(super) regions: Option<RegionsConfig>,
-    /// The table `[identities]`, which is here for the same reason.
-    pub(crate) identities: Option<IdentitiesConfig>,
-    /// The table `[messaging]`, likewise.
-    pub(crate) messaging: Option<MessagingLoad>,
 }
 
 impl TuningSpec {
@@ -53,16 +46,6 @@ impl TuningSpec {
         let values = SETTINGS.iter().map(|setting| (setting, setting.value(tuning)));
         let explicit = values.filter(|(setting, value)| *value != setting.value(&shipped)).collect();
         Self { explicit, resolved: tuning.clone(), ..Self::default() }
-    }
-
-    /// Like [`of`](Self::of), with the tables that go with these settings.
-    pub(crate) fn replaced_by(&self, tuning: &Tuning) -> Self {
-        Self {
-            regions: self.regions.clone(),
-            identities: self.identities,
-            messaging: self.messaging,
-            ..Self::of(tuning)
-        }
     }
 
     /// Reads each setting from its name and its value, but does not resolve them.

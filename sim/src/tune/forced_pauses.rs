@@ -70,7 +70,7 @@ pub(super) fn take_forced(scenario: &mut Scenario, share_of_members: f64) -> Vec
     let rarer_than = if is_steady(scenario) { Span::default() } else { scenario.lasts };
     let mut without_pauses = scenario.clone();
     without_pauses.workload = Workload { instances: 0, ..Workload::default() };
-    without_pauses.tuning.messaging = None;
+    without_pauses.messaging = None;
     without_pauses.timeline.retain(|step| step.get_ref().every.is_none() && is_steady_step(step.get_ref()));
     let mut all = Vec::new();
     scenario.timeline.retain(|step| {

@@ -89,7 +89,9 @@ pub(super) fn check(
     observer: &dyn TrialObserver,
 ) -> Option<Result<(), String>> {
     let failure = |scenario: &Scenario, tuning| {
-        let scenario = Scenario { tuning: TuningSpec::of(tuning), ..scenario.clone() };
+        // Signatures and messages would only make the check slower.
+        let scenario =
+            Scenario { tuning: TuningSpec::of(tuning), identities: None, messaging: None, ..scenario.clone() };
         run(&scenario, seed, RunOptions::default()).failures.into_iter().next()
     };
     let first_problem = scenarios.par_iter().with_max_len(1).find_map_first(|(name, scenario)| {

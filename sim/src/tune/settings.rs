@@ -9,7 +9,7 @@ use tidings_core::node::Tuning;
 
 use super::timing::ProbeTiming;
 use super::world::PauseKind;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, TuningSpec};
 use crate::units::Span;
 
 /// Of each kind of pauses, this many lengths are tried as a setting: the longest ones.
@@ -85,7 +85,7 @@ impl TunedSettings {
 
     /// `scenario` with these values.
     pub(super) fn scenario(self, scenario: &Scenario) -> Scenario {
-        Scenario { tuning: scenario.tuning.replaced_by(&self.tuning(&scenario.tuning.tuning())), ..scenario.clone() }
+        Scenario { tuning: TuningSpec::of(&self.tuning(&scenario.tuning.tuning())), ..scenario.clone() }
     }
 
     /// All that may be tried, beginning with those in use. All pauses are tried before the next timing, because a pause

@@ -52,8 +52,8 @@ pub(super) enum PauseKind {
 
 impl PauseKind {
     fn of(step: &Step) -> Option<Self> {
-        let is_pause = step.freeze.is_some() || step.block.is_some();
-        is_pause.then_some(if step.is_stop() { Self::Process } else { Self::Machine })
+        let is_pause = step.paused().is_some() || step.block.is_some();
+        is_pause.then_some(if step.stop.is_some() { Self::Process } else { Self::Machine })
     }
 
     /// How long the pauses of this kind last in `scenario`.
@@ -65,7 +65,7 @@ impl PauseKind {
 
 /// How many random members a step pauses. `None` for any other step.
 pub(super) fn paused_at_random(step: &Step) -> Option<usize> {
-    step.freeze.as_ref().or(step.block.as_ref())?.random_count()
+    step.paused().or(step.block.as_ref())?.random_count()
 }
 
 /// How long and how often each member stands still. As text: `400ms/100s`.
@@ -109,7 +109,7 @@ impl TuneWorld {
         if scenario.mode != ModeName::Tidings {
             return Err("tune finds settings of tidings, so the scenario must not have mode = \"foca\"".to_owned());
         }
-        if scenario.regions().is_some() {
+        if scenario.regions.is_some() {
             return Err("tune finds the settings of one cluster: remove [regions], and describe one region".to_owned());
         }
         if scenario.lasts.is_zero() {
@@ -152,8 +152,8 @@ impl TuneWorld {
 /// measurement needs.
 pub(super) fn is_steady(scenario: &Scenario) -> bool {
     let Workload { changes_per_s, registrations_per_s, withdrawals_per_s, lookups_per_s, .. } = scenario.workload;
-    let is_idle = changes_per_s + registrations_per_s + withdrawals_per_s + lookups_per_s == 0.0
-        && scenario.tuning.messaging.is_none();
+    let is_idle =
+        changes_per_s + registrations_per_s + withdrawals_per_s + lookups_per_s == 0.0 && scenario.messaging.is_none();
     is_idle && scenario.timeline.iter().map(Spanned::get_ref).all(is_steady_step)
 }
 
@@ -185,7 +185,7 @@ impl Pauses {
         let any_one = "any 1".to_owned().try_into().expect("it is a choice of hosts");
         let step = match kind {
             PauseKind::Machine => Step { freeze: Some(any_one), ..Step::default() },
-            PauseKind::Process => Step::stop(any_one),
+            PauseKind::Process => Step { stop: Some(any_one), ..Step::default() },
         };
         Ok(Step { lasts: Some(self.lasts), every: Some(every), ..step })
     }
