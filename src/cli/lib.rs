@@ -126,6 +126,16 @@ enum CliCommand {
 }
 
 impl CliCommand {
+    /// The settings of a node, if the command takes them.
+    fn node_args(&mut self) -> Option<&mut node_args::NodeArgs> {
+        match self {
+            #[cfg(unix)]
+            Self::Run(args) => Some(&mut args.node),
+            Self::Dev(args) | Self::Node(args) => Some(args),
+            _ => None,
+        }
+    }
+
     fn runs_member(&self) -> bool {
         match self {
             #[cfg(unix)]

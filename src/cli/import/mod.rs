@@ -418,7 +418,6 @@ mod tests {
     use crate::Cli;
     use crate::settings::config_file::ConfigFile;
     use crate::settings::setting;
-    use tidings_client::spec;
 
     /// Imports these files for a machine with the address 10.0.0.5.
     fn imported(files: &[(&str, Value)]) -> ConsulImport<'static> {
@@ -432,8 +431,7 @@ mod tests {
     fn configured(text: &str) -> Vec<ServiceDefinition> {
         let settings = setting::settings(&Cli::command());
         let file = ConfigFile::parse(Path::new("t.toml"), text, &settings).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
-        let specs = file.values.get("service").map(|(specs, _)| specs.as_slice()).unwrap_or_default();
-        specs.iter().map(|spec| spec::parse_service(spec).expect("it was checked")).collect()
+        file.services
     }
 
     #[test]

@@ -27,7 +27,6 @@ use crate::{Cli, CliCommand};
 use tidings_agent_base::services::ServiceDefinition;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::table::ESTIMATE_NOTE;
-use tidings_client::spec::parse_service;
 
 const EXAMPLES: &str = "\
 The configuration file is the one named by --config or TIDINGS_CONFIG. Without these, tidings node takes \
@@ -186,12 +185,15 @@ fn typed(merged: &mut MergedArguments, command: Command) -> Result<(Cli, MemberS
     let settings = settings(&command);
     super::service_dir::add_services(merged, &settings)?;
     let matches = merged.parse(command)?;
-    let cli = Cli::from_arg_matches(&matches).map_err(|error| CliFailure::new(Exit::Usage, error.to_string()))?;
+    let mut cli = Cli::from_arg_matches(&matches).map_err(|error| CliFailure::new(Exit::Usage, error.to_string()))?;
     let mut member = MemberSettings::default();
     let Some(("node" | "dev" | "run", matches)) = matches.subcommand() else { return Ok((cli, member)) };
+    if let Some(node) = cli.command.node_args() {
+        node.service = services(merged).map(|(_, service)| service.clone()).collect();
+    }
     for setting in &settings {
         let key = key(setting);
-        let values = texts(setting, matches);
+        let values = texts(setting, merged, matches);
         let public: Vec<_> = values.iter().map(|value| without_secrets(&key, value)).collect();
         let value = (!public.is_empty()).then(|| public.join(if key == "service" { "\n" } else { "," }));
         let mut shown = ConfigEntry::new(key.clone(), value);
@@ -204,7 +206,16 @@ fn typed(merged: &mut MergedArguments, command: Command) -> Result<(Cli, MemberS
     Ok((cli, member))
 }
 
-fn texts(setting: &Arg, matches: &ArgMatches) -> Vec<String> {
+/// Each service with its text.
+fn services(merged: &MergedArguments) -> impl Iterator<Item = (String, &ServiceDefinition)> {
+    let each = merged.sources("service").iter().flat_map(|source| source.values.iter().zip(&source.services));
+    each.map(|(text, service)| (text.to_string_lossy().into_owned(), service))
+}
+
+fn texts(setting: &Arg, merged: &MergedArguments, matches: &ArgMatches) -> Vec<String> {
+    if key(setting) == "service" {
+        return services(merged).map(|(text, _)| text).collect();
+    }
     let raw = matches.get_raw(setting.get_id().as_str());
     raw.into_iter().flatten().map(|value| value.to_string_lossy().into_owned()).collect()
 }
@@ -248,7 +259,7 @@ fn protocol_setting_lines(merged: &MergedArguments, matches: &ArgMatches) -> Res
     let tuning = tuning::settings(&texts).and_then(|explicit| profile.settings(detect_within, &explicit));
     let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
     let line = |setting: &Setting| {
-        let sets_it = |entry: &OsString| entry_key("tuning", &entry.to_string_lossy(), "") == setting.name;
+        let sets_it = |entry: &OsString| entry_key("tuning", &entry.to_string_lossy()) == setting.name;
         let is_derived = ["probe_interval", "probe_timeout", "probe_attempts"].contains(&setting.name);
         let origin = match merged.sources("tuning").iter().find(|source| source.values.iter().any(sets_it)) {
             Some(source) => format!("tuning: {}", source.origin),
@@ -271,7 +282,7 @@ fn show(merged: &MergedArguments, has_origin: bool) -> Result<String, CliFailure
     let settings = settings(&command);
     let matches = merged.parse(command)?;
     let matches = matches.subcommand_matches("node").expect("the merged command is node");
-    let with_origin = |setting: &Arg| (line(setting, matches), origin(merged, setting.get_id().as_str()));
+    let with_origin = |setting: &Arg| (line(setting, merged, matches), origin(merged, setting.get_id().as_str()));
     let mut lines: Vec<_> = settings.iter().map(with_origin).collect();
     lines.extend(protocol_setting_lines(merged, matches)?);
     // The last line is a long sentence. It is ignored here, because it would move the origins of all settings to the
@@ -292,17 +303,13 @@ fn show(merged: &MergedArguments, has_origin: bool) -> Result<String, CliFailure
     Ok(text)
 }
 
-fn line(setting: &Arg, matches: &ArgMatches) -> String {
+fn line(setting: &Arg, merged: &MergedArguments, matches: &ArgMatches) -> String {
     let key = key(setting);
-    let has_secret = |service: ServiceDefinition| service.checks.iter().any(|check| check.kind.may_hold_secret());
-    let shown = |value: String| {
-        if key == "service" && parse_service(&value).is_ok_and(has_secret) {
-            without_secrets(&key, &value)
-        } else {
-            value
-        }
+    let shown = |(text, service): (String, &ServiceDefinition)| {
+        let has_secret = service.checks.iter().any(|check| check.kind.may_hold_secret());
+        if has_secret { without_secrets(&key, &text) } else { text }
     };
-    let values: Vec<_> = texts(setting, matches).into_iter().map(shown).collect();
+    let values = if key == "service" { services(merged).map(shown).collect() } else { texts(setting, merged, matches) };
     let quoted = |value: &String| serde_json::to_string(value).expect("text is always written");
     match values.as_slice() {
         [] => format!("# {key} is not set"),

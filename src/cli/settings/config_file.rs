@@ -1,8 +1,7 @@
-//! Reads the configuration file: converts its TOML to the text that the arguments of `tidings node` take.
+//! Reads the configuration file: its services, and the other values as the arguments of `tidings node` take them.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Arg;
@@ -15,8 +14,8 @@ use toml::de::{DeTable, DeValue};
 
 use super::config_location::mode_if_others_can_write;
 use super::setting::{is_boolean, is_list, is_table, key};
-use super::spelling;
-use tidings_client::spec;
+use super::{service_table, spelling};
+use tidings_agent_base::services::ServiceDefinition;
 
 /// Largest size of a configuration file, in bytes. A larger file is refused.
 const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;
@@ -31,6 +30,8 @@ const MISSPELLING_DISTANCE_MAX: usize = 3;
 pub(crate) struct ConfigFile {
     pub(crate) path: PathBuf,
     pub(crate) values: BTreeMap<String, (Vec<String>, usize)>,
+    /// The services. Their texts in `values` serve only to show and to compare them.
+    pub(crate) services: Vec<ServiceDefinition>,
 }
 
 impl ConfigFile {
@@ -56,19 +57,9 @@ impl ConfigFile {
             let place = reader.place(error.span().map_or(0, |span| span.start));
             vec![FileError::Syntax { place, message: error.message().to_owned() }]
         })?;
-        let mut file = Self { path: path.to_owned(), values: BTreeMap::new() };
-        let mut errors = Vec::new();
-        for (name, value) in table.get_ref() {
-            match reader
-                .setting(name)
-                .and_then(|setting| Ok((setting.get_id().to_string(), reader.values(setting, value)?)))
-            {
-                Ok((id, values)) => {
-                    file.values.insert(id, (values, reader.line(name.span().start)));
-                }
-                Err(error) => errors.push(error),
-            }
-        }
+        let mut file = Self { path: path.to_owned(), ..Self::default() };
+        let errors: Vec<_> =
+            table.get_ref().iter().filter_map(|(name, value)| reader.add(&mut file, name, value).err()).collect();
         if errors.is_empty() { Ok(file) } else { Err(errors) }
     }
 }
@@ -98,7 +89,7 @@ pub(crate) enum FileError {
 }
 
 /// Converts the TOML of a configuration file to the text that the arguments take. Errors name the line.
-struct ConfigFileReader<'a> {
+pub(super) struct ConfigFileReader<'a> {
     path: &'a Path,
     text: &'a str,
     settings: &'a [Arg],
@@ -109,8 +100,26 @@ impl ConfigFileReader<'_> {
         self.text.as_bytes()[..at.min(self.text.len())].iter().filter(|byte| **byte == b'\n').count() + 1
     }
 
-    fn place(&self, at: usize) -> String {
+    pub(super) fn place(&self, at: usize) -> String {
         format!("{}:{}", self.path.display(), self.line(at))
+    }
+
+    fn add(
+        &self,
+        file: &mut ConfigFile,
+        name: &Spanned<Cow<'_, str>>,
+        value: &Spanned<DeValue<'_>>,
+    ) -> Result<(), FileError> {
+        let setting = self.setting(name)?;
+        let values = if key(setting) == "service" {
+            let (texts, services) = service_table::read_all(self, value)?.into_iter().unzip();
+            file.services = services;
+            texts
+        } else {
+            self.values(setting, value)?
+        };
+        file.values.insert(setting.get_id().to_string(), (values, self.line(name.span().start)));
+        Ok(())
     }
 
     fn setting(&self, name: &Spanned<Cow<'_, str>>) -> Result<&Arg, FileError> {
@@ -127,9 +136,6 @@ impl ConfigFileReader<'_> {
 
     /// Returns the values of a setting as its flag takes them. Each value is validated.
     fn values(&self, setting: &Arg, value: &Spanned<DeValue<'_>>) -> Result<Vec<String>, FileError> {
-        if key(setting) == "service" {
-            return self.services(value);
-        }
         let of_one = |one: &Spanned<DeValue<'_>>| self.checked(setting, &self.text_of(setting, one)?, one.span().start);
         let values: Result<Vec<_>, _> = match value.get_ref() {
             DeValue::Table(table) if key(setting) == "tags" => {
@@ -169,35 +175,6 @@ impl ConfigFileReader<'_> {
         }
     }
 
-    /// Converts each `[[service]]` table to the text that `--service` takes. A string is used as it is.
-    fn services(&self, value: &Spanned<DeValue<'_>>) -> Result<Vec<String>, FileError> {
-        let wrong = |at: usize, found| FileError::Type {
-            place: self.place(at),
-            key: "service".to_owned(),
-            expected: "tables [[service]]",
-            found,
-        };
-        let DeValue::Array(array) = value.get_ref() else {
-            return Err(wrong(value.span().start, value.get_ref().type_str()));
-        };
-        let mut specs = Vec::new();
-        for one in array {
-            let at = one.span().start;
-            let spec = match one.get_ref() {
-                DeValue::String(spec) => spec.trim().to_owned(),
-                DeValue::Table(table) => self.spec(table)?,
-                other => return Err(wrong(at, other.type_str())),
-            };
-            spec::parse_service(&spec).map_err(|error| FileError::Value {
-                place: self.place(at),
-                key: "service".to_owned(),
-                message: error.to_string(),
-            })?;
-            specs.push(spec);
-        }
-        Ok(specs)
-    }
-
     /// Converts an entry of a table such as `[tuning]` to `NAME=VALUE`, as its flag takes it.
     fn entry(
         &self,
@@ -222,69 +199,7 @@ impl ConfigFileReader<'_> {
         })
     }
 
-    fn spec(&self, table: &DeTable<'_>) -> Result<String, FileError> {
-        let mut spec = String::new();
-        for (name, value) in table {
-            match value.get_ref() {
-                DeValue::Array(array) if name.get_ref() == "check" => {
-                    for one in array {
-                        let check = match one.get_ref() {
-                            DeValue::Table(table) => self.check_words(table)?,
-                            _ => self.scalar("service.check", one)?,
-                        };
-                        self.append(&mut spec, "check", &check);
-                    }
-                }
-                DeValue::Array(array) => {
-                    for one in array {
-                        self.pair(&mut spec, name.get_ref(), one)?;
-                    }
-                }
-                DeValue::Table(inner) => {
-                    for (sub, one) in inner {
-                        self.pair(&mut spec, &format!("{}.{}", name.get_ref(), sub.get_ref()), one)?;
-                    }
-                }
-                _ => self.pair(&mut spec, name.get_ref(), value)?,
-            }
-        }
-        Ok(spec)
-    }
-
-    /// Converts a `[[service.check]]` table to the text of a check: first `target`, then the other keys as `key=value`.
-    fn check_words(&self, table: &DeTable<'_>) -> Result<String, FileError> {
-        let mut target = None;
-        let mut words = Vec::new();
-        for (name, value) in table {
-            let key = format!("service.check.{}", name.get_ref());
-            match (name.get_ref().as_ref(), value.get_ref()) {
-                ("target", _) => target = Some(self.scalar(&key, value)?),
-                (name, DeValue::Array(array)) => {
-                    for one in array {
-                        words.push(format!("{name}={}", self.scalar(&key, one)?));
-                    }
-                }
-                (name, _) => words.push(format!("{name}={}", self.scalar(&key, value)?)),
-            }
-        }
-        Ok(shell_words::join(target.into_iter().chain(words)))
-    }
-
-    fn pair(&self, spec: &mut String, name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), FileError> {
-        let text = self.scalar(&format!("service.{name}"), value)?;
-        self.append(spec, name, &text);
-        Ok(())
-    }
-
-    fn append(&self, spec: &mut String, name: &str, text: &str) {
-        let comma = if spec.is_empty() { "" } else { "," };
-        // A line break would end the value: in the environment variable of `--service`, it separates two services.
-        let escaped = |text: &str| text.replace('\\', "\\\\").replace(',', "\\,").replace('\n', "\\n");
-        let name = escaped(name).replace('=', "\\=");
-        write!(spec, "{comma}{name}={}", escaped(text)).expect("writing to a string does not fail");
-    }
-
-    fn scalar(&self, key: &str, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
+    pub(super) fn scalar(&self, key: &str, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
         match value.get_ref() {
             DeValue::String(text) => Ok(text.to_string()),
             DeValue::Integer(number) => Ok(number.to_string()),
@@ -357,7 +272,8 @@ mod tests {
         let file = file.expect("it is right");
         let (specs, line) = &file.values["service"];
         assert_eq!(*line, 1);
-        let instance = spec::parse_service(&specs[0]).expect("it was checked").instance;
+        let instance = file.services[0].instance.clone();
+        assert_eq!(instance, tidings_client::spec::parse_service(&specs[0]).expect("it is shown as a flag").instance);
         assert_eq!((instance.weight, instance.tags.len()), (3, 2));
         assert_eq!(instance.meta.values().next().map(ToString::to_string), Some("x,y\\z".to_owned()));
         let error = parsed("[[service]]\nname = \"web\"\n\n[[service]]\nnaem = \"x\"\n").unwrap_err();
@@ -372,8 +288,7 @@ mod tests {
              header = [\"A: b c\", \"B: d\"]\nredirects = false\n\n[[service.check]]\ntarget = \"exec:test -e 'a b'\"\n",
         );
         let file = file.expect("it is right");
-        let (specs, _) = &file.values["service"];
-        let checks = |n: usize| spec::parse_service(&specs[n]).expect("it was checked").checks;
+        let checks = |n: usize| file.services[n].checks.clone();
         assert_eq!(checks(0).len(), 1);
         let [http, command] = &checks(1)[..] else { panic!("two checks") };
         assert_eq!((http.interval, http.kind.as_str()), (Duration::from_secs(2), "http"));

@@ -114,7 +114,7 @@ fn at_free_port(run: &MergedArguments, path: PathBuf, joins_agent: bool) -> Opti
         let next = "so that other members find this one, use --bind and --join";
         print_to_stderr(&format!("warning: {DEFAULT_GOSSIP} is left to the agent of {path:?}; {next}\n"));
     }
-    Some(ConfigFile { path, values: values.into_iter().collect() })
+    Some(ConfigFile { path, values: values.into_iter().collect(), services: Vec::new() })
 }
 
 /// Members listen on TCP too. Binding the port as a test would make two programs that start together see each other.

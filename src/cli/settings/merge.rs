@@ -1,5 +1,5 @@
-//! Merges the flags, the variables and the configuration file into one command line, and remembers where each value
-//! comes from. A flag wins over its variable, and the variable over the file. Tables and services merge entry by entry.
+//! Merges the flags, the variables and the configuration file, and remembers where each value comes from. A flag wins
+//! over its variable, and the variable over the file. Tables and services merge entry by entry.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -15,6 +15,7 @@ use super::node_args::instance_id;
 use super::setting::{is_boolean, is_list, is_switch, is_table};
 use super::{isolation, spelling};
 use crate::hints;
+use tidings_agent_base::services::ServiceDefinition;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::spec;
 
@@ -39,11 +40,13 @@ struct GivenArgument {
 }
 
 /// The valid values that one source gives to an argument.
-#[derive(Debug)]
+#[derive(Default, Debug)]
 pub(crate) struct GivenValues {
     /// Such as `flag --join`, `environment TIDINGS_JOIN` or `tidings.toml:3`.
     pub(crate) origin: String,
     pub(crate) values: Vec<OsString>,
+    /// For `service`, what each value means.
+    pub(crate) services: Vec<ServiceDefinition>,
     pub(crate) is_from_file: bool,
 }
 
@@ -89,16 +92,17 @@ impl MergedArguments {
             if let Some((values, line)) = in_file.filter(|_| takes_more(&argument.definition, &argument.sources)) {
                 let origin = format!("{}:{line}", file.path.display());
                 let values = values.iter().map(Into::into).collect();
-                argument.sources.push(GivenValues { origin, values, is_from_file: true });
+                let services = if is_service(&argument.definition) { file.services.clone() } else { Vec::new() };
+                argument.sources.push(GivenValues { origin, values, services, is_from_file: true });
             }
         }
     }
 
     /// Adds services, as the weakest source.
-    pub(super) fn add_services_of_files(&mut self, origin: String, values: Vec<OsString>) {
+    pub(super) fn add_services_of_files(&mut self, given: GivenValues) {
         let mut arguments = self.commands.iter_mut().flat_map(|command| &mut command.arguments);
-        if let Some(services) = arguments.find(|argument| argument.definition.get_id() == "service") {
-            services.sources.push(GivenValues { origin, values, is_from_file: true });
+        if let Some(services) = arguments.find(|argument| is_service(&argument.definition)) {
+            services.sources.push(given);
         }
         self.remove_overridden();
     }
@@ -111,9 +115,12 @@ impl MergedArguments {
         for GivenArgument { definition, sources } in arguments.filter(|argument| argument.sources.len() > 1) {
             let mut taken = BTreeSet::new();
             for source in sources {
-                let keys = entry_keys(definition.get_id().as_str(), &source.values, &member);
-                let entries = std::mem::take(&mut source.values).into_iter().zip(&keys);
-                source.values = entries.filter(|(_, key)| !taken.contains(*key)).map(|(value, _)| value).collect();
+                let keys = match is_service(definition) {
+                    true => source.services.iter().map(|one| instance_id(&one.instance, &member).to_string()).collect(),
+                    false => entry_keys(definition.get_id().as_str(), &source.values),
+                };
+                remove_taken(&mut source.values, &keys, &taken);
+                remove_taken(&mut source.services, &keys, &taken);
                 taken.extend(keys);
             }
         }
@@ -153,7 +160,8 @@ impl MergedArguments {
         Some(self.sources(id).first()?.values.first()?)
     }
 
-    /// Parses the merged values as one command line, so that the rules of `command` hold for all sources.
+    /// Parses the merged values but the services as one command line, so that the rules of `command` hold for all
+    /// sources.
     pub(crate) fn parse(&self, command: Command) -> Result<ArgMatches, CliFailure> {
         let command = with_each_argument(command, &|argument| {
             // An empty list replaces the default too.
@@ -178,7 +186,7 @@ impl GivenCommand {
         let has_last = self.arguments.iter().any(|argument| argument.definition.is_last_set());
         let mut words = vec![OsString::from(&self.name)];
         let mut after_dashes = Vec::new();
-        for GivenArgument { definition, sources } in &self.arguments {
+        for GivenArgument { definition, sources } in self.arguments.iter().filter(|one| !is_service(&one.definition)) {
             for value in sources.iter().flat_map(|source| &source.values) {
                 match definition.get_long() {
                     Some(_) if is_switch(definition) && value != "true" => {}
@@ -221,8 +229,20 @@ impl GivenValues {
             let valid = spelling::values(of, text);
             values.extend(valid.map_err(|error| CliFailure::new(Exit::Usage, format!("{origin}: {error}")))?);
         }
-        Ok(Self { origin, values, is_from_file: false })
+        let specs = values.iter().filter(|_| is_service(of)).map(|value| spec::parse_service(&value.to_string_lossy()));
+        let services = specs.collect::<Result<_, _>>().map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
+        Ok(Self { origin, values, services, is_from_file: false })
     }
+}
+
+fn is_service(argument: &Arg) -> bool {
+    argument.get_id() == "service"
+}
+
+/// Removes each entry whose key is taken. `keys` has that of each entry.
+fn remove_taken<T>(entries: &mut Vec<T>, keys: &[String], taken: &BTreeSet<String>) {
+    let mut keys = keys.iter();
+    entries.retain(|_| keys.next().is_none_or(|key| !taken.contains(key)));
 }
 
 /// Whether a weaker source than these can still give values to the argument.
@@ -233,24 +253,21 @@ fn takes_more(argument: &Arg, sources: &[GivenValues]) -> bool {
 }
 
 /// The key of each value of one source.
-fn entry_keys(id: &str, values: &[OsString], member: &str) -> Vec<String> {
+fn entry_keys(id: &str, values: &[OsString]) -> Vec<String> {
     let mut keys = Vec::<String>::new();
     for value in values.iter().map(|value| value.to_string_lossy()) {
         // In `us=URL,URL`, the second gateway must stay or go with the first. Otherwise another region would get it.
         let continues_entry = id == "peer" && !value.contains('=');
         let key = keys.last().filter(|_| continues_entry).cloned();
-        keys.push(key.unwrap_or_else(|| entry_key(id, &value, member)));
+        keys.push(key.unwrap_or_else(|| entry_key(id, &value)));
     }
     keys
 }
 
-/// What makes two entries of the argument `id` the same: the key in a table, or the id of an instance at this member.
-pub(crate) fn entry_key(id: &str, entry: &str, member: &str) -> String {
+/// What makes two entries of the argument `id` the same: the key in a table, or the id of an instance.
+pub(crate) fn entry_key(id: &str, entry: &str) -> String {
     let key = entry.split('=').next().unwrap_or_default().trim();
     let special = match id {
-        "service" => {
-            spec::parse_service(entry).ok().map(|definition| instance_id(&definition.instance, member).to_string())
-        }
         "fallback" => isolation::parse_fixed(entry).ok().map(|instance| instance.id.to_string()),
         "tuning" => tuning::setting_name(entry).map(str::to_owned),
         "map_prefix" => entry.split_whitespace().next().map(str::to_owned),

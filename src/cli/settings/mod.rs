@@ -19,6 +19,7 @@ pub(super) mod misspelt;
 pub(super) mod node_args;
 mod other_registries;
 mod service_dir;
+mod service_table;
 pub(super) mod setting;
 pub(super) mod sources;
 pub(super) mod spelling;

@@ -1,7 +1,6 @@
 //! Reads the directory in which deployment tools put services, one file each.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -10,10 +9,10 @@ use tidings_agent_base::services::{LOCAL_INSTANCES_MAX, check_definitions};
 
 use super::config_file::{ConfigFile, FileError};
 use super::config_location::mode_if_others_can_write;
-use super::merge::{MergedArguments, entry_key};
+use super::merge::{GivenValues, MergedArguments};
+use super::node_args::instance_id;
 use tidings_client::exit::{CliFailure, Exit};
 use tidings_client::output::print_to_stderr;
-use tidings_client::spec;
 
 /// Adds the services of `service_dir`, if that is set.
 ///
@@ -22,12 +21,12 @@ use tidings_client::spec;
 pub(super) fn add_services(merged: &mut MergedArguments, settings: &[Arg]) -> Result<(), CliFailure> {
     let Some(dir) = merged.first("service_dir").map(PathBuf::from) else { return Ok(()) };
     let paths = list(&dir).map_err(|why| CliFailure::new(Exit::Usage, format!("service_dir {dir:?}: {why}")))?;
-    let mut services = DirectoryServices::beside(merged, settings);
+    let mut services = DirectoryServices::beside(merged, settings, &dir);
     let errors: Vec<_> = paths.iter().filter_map(|path| services.read(path).err()).collect();
     if !errors.is_empty() {
         return Err(CliFailure::new(Exit::Usage, errors.join("\nerror: ")));
     }
-    merged.add_services_of_files(dir.display().to_string(), services.specs);
+    merged.add_services_of_files(services.given);
     Ok(())
 }
 
@@ -70,36 +69,37 @@ struct DirectoryServices {
     allowed: Vec<Arg>,
     /// The file that has each instance id.
     files: BTreeMap<String, String>,
-    specs: Vec<OsString>,
+    given: GivenValues,
 }
 
 impl DirectoryServices {
-    fn beside(merged: &MergedArguments, settings: &[Arg]) -> Self {
+    fn beside(merged: &MergedArguments, settings: &[Arg], dir: &Path) -> Self {
         let member = merged.first("name").unwrap_or_default().to_string_lossy().into_owned();
         let mut files = BTreeMap::new();
         for source in merged.sources("service").iter().filter(|source| source.is_from_file) {
-            for spec in &source.values {
-                files.insert(entry_key("service", &spec.to_string_lossy(), &member), source.origin.clone());
+            for service in &source.services {
+                files.insert(instance_id(&service.instance, &member).to_string(), source.origin.clone());
             }
         }
         let allowed = settings.iter().filter(|setting| setting.get_id() == "service").cloned().collect();
-        Self { member, allowed, files, specs: Vec::new() }
+        let given = GivenValues { origin: dir.display().to_string(), is_from_file: true, ..GivenValues::default() };
+        Self { member, allowed, files, given }
     }
 
     fn read(&mut self, path: &Path) -> Result<(), String> {
         let name = path.display();
         let mut file = ConfigFile::read(path, &self.allowed).map_err(|errors| describe(&errors[0]))?;
         let (specs, _) = file.values.remove("service").unwrap_or_default();
-        for spec in &specs {
-            let id = entry_key("service", spec, &self.member);
+        for service in &file.services {
+            let id = instance_id(&service.instance, &self.member).to_string();
             if let Some(other) = self.files.insert(id.clone(), name.to_string()) {
                 return Err(format!("{name}: a service in {other} has the id {id:?} too; give one of them another id"));
             }
         }
-        let definitions: Vec<_> = specs.iter().filter_map(|spec| spec::parse_service(spec).ok()).collect();
-        check_definitions(&definitions, &self.member)
+        check_definitions(&file.services, &self.member)
             .map_err(|(service, error)| format!("{name}: service {service:?}: {error}"))?;
-        self.specs.extend(specs.into_iter().map(Into::into));
+        self.given.values.extend(specs.into_iter().map(Into::into));
+        self.given.services.extend(file.services);
         Ok(())
     }
 }

@@ -110,12 +110,24 @@ impl CheckChoice {
 
 /// Parses a check, or the word `none`.
 pub fn parse_or_none(text: &str) -> Result<CheckChoice, CheckSpecError> {
-    Ok(CheckChoice((text.trim() != "none").then(|| parse(text)).transpose()?))
+    of_words_or_none(&split(text)?)
+}
+
+/// Like [`parse_or_none`], for words that are already apart, as in a table of the configuration.
+pub fn of_words_or_none(words: &[String]) -> Result<CheckChoice, CheckSpecError> {
+    Ok(CheckChoice((words != ["none"]).then(|| of_words(words)).transpose()?))
 }
 
 /// Parses the text of a health check, and validates the check.
 pub fn parse(text: &str) -> Result<Check, CheckSpecError> {
-    let words = shell_words::split(text).map_err(|_| CheckSpecError::Quote)?;
+    of_words(&split(text)?)
+}
+
+fn split(text: &str) -> Result<Vec<String>, CheckSpecError> {
+    shell_words::split(text).map_err(|_| CheckSpecError::Quote)
+}
+
+fn of_words(words: &[String]) -> Result<Check, CheckSpecError> {
     let Some((target, words)) = words.split_first() else {
         return Err(CheckSpecError::Target { text: String::new() });
     };
@@ -163,7 +175,7 @@ fn kind(target: &str) -> Result<CheckKind, CheckSpecError> {
             CheckKind::Alias(AliasCheck { instance, member: Some(member) })
         }
         "exec" => {
-            let words = shell_words::split(rest).map_err(|_| CheckSpecError::Quote)?;
+            let words = self::split(rest)?;
             let (program, args) = words.split_first().ok_or_else(unknown)?;
             CheckKind::Command(CommandLine { program: program.clone(), args: args.to_vec() })
         }

@@ -101,12 +101,29 @@ pub fn parse_service(spec: &str) -> Result<ServiceDefinition, SpecError> {
             None => parse_service_port(spec.trim()),
         };
     }
-    let pairs = read_pairs(split(spec, |c| c == ',')?)?;
+    definition(&read_pairs(split(spec, |c| c == ',')?)?)
+}
+
+/// Like [`parse_service`], for keys and values that are already apart, as in a table of the configuration.
+pub fn service_of_entries(entries: &[(String, String)]) -> Result<ServiceDefinition, SpecError> {
+    let pairs = entries.iter().map(|(key, value)| Ok((SpecKey::parse(key)?, value.clone())));
+    definition(&without_repeats(pairs.collect::<Result<_, SpecError>>()?)?)
+}
+
+/// The text that [`parse_service`] takes for these keys and values.
+pub fn text_of_entries(entries: &[(String, String)]) -> String {
+    // A line break would end the value: in the environment variable of `--service`, it separates two services.
+    let escaped = |text: &str| text.replace('\\', "\\\\").replace(',', "\\,").replace('\n', "\\n");
+    let pair = |(key, value): &(String, String)| format!("{}={}", escaped(key).replace('=', "\\="), escaped(value));
+    entries.iter().map(pair).collect::<Vec<_>>().join(",")
+}
+
+fn definition(pairs: &[(SpecKey, String)]) -> Result<ServiceDefinition, SpecError> {
     let find = |wanted: &SpecKey| pairs.iter().find(|(field, _)| field == wanted).map(|(_, value)| value);
     let name = find(&SpecKey::Name).ok_or(SpecError::Missing { key: "name" })?;
     let addr = find(&SpecKey::Addr).ok_or(SpecError::Missing { key: "addr" })?;
     let mut instance = Instance::new(name.as_str(), endpoint(&SpecKey::Addr, addr)?)?;
-    for (field, value) in &pairs {
+    for (field, value) in pairs {
         match field {
             SpecKey::Name | SpecKey::Addr => {}
             // An empty id would be replaced by the default id, which the user cannot have meant.
@@ -117,7 +134,7 @@ pub fn parse_service(spec: &str) -> Result<ServiceDefinition, SpecError> {
     }
     instance.check()?;
     let mut definition = with_default_check(instance);
-    for (field, value) in &pairs {
+    for (field, value) in pairs {
         match field {
             SpecKey::Check => check::parse_or_none(value)?.add_to(&mut definition),
             SpecKey::WarningWeight => definition.warning_weight = Some(weight(field, value)?),
@@ -362,7 +379,6 @@ fn split(text: &str, is_separator: impl Fn(char) -> bool) -> Result<Vec<SpecPart
 }
 
 fn read_pairs(parts: Vec<SpecPart>) -> Result<Vec<(SpecKey, String)>, SpecError> {
-    let mut seen = BTreeSet::new();
     let mut pairs = Vec::new();
     for SpecPart { text, key_end } in parts {
         let is_key = |end: usize| SpecKey::parse(text[..end].trim_start()).is_ok();
@@ -373,15 +389,17 @@ fn read_pairs(parts: Vec<SpecPart>) -> Result<Vec<(SpecKey, String)>, SpecError>
             return Err(SpecError::CommaInCheck);
         }
         let key_end = key_end.ok_or_else(|| SpecError::NoValue { part: cut(&text) })?;
-        let key = text[..key_end].trim_start();
-        let value = &text[key_end + 1..];
-        let field = SpecKey::parse(key)?;
-        if !matches!(field, SpecKey::Tag | SpecKey::Check) && !seen.insert(field.clone()) {
-            return Err(SpecError::Twice { key: key.to_owned() });
-        }
-        pairs.push((field, value.to_owned()));
+        pairs.push((SpecKey::parse(text[..key_end].trim_start())?, text[key_end + 1..].to_owned()));
     }
-    Ok(pairs)
+    without_repeats(pairs)
+}
+
+fn without_repeats(pairs: Vec<(SpecKey, String)>) -> Result<Vec<(SpecKey, String)>, SpecError> {
+    let mut seen = BTreeSet::new();
+    match pairs.iter().find(|(field, _)| !matches!(field, SpecKey::Tag | SpecKey::Check) && !seen.insert(field)) {
+        Some((field, _)) => Err(SpecError::Twice { key: field.key() }),
+        None => Ok(pairs),
+    }
 }
 
 fn cut(text: &str) -> String {

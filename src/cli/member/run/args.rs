@@ -53,7 +53,7 @@ and it is not the agent's.";
 #[group(skip)]
 pub(crate) struct RunCommandArgs {
     #[command(flatten)]
-    pub(super) node: NodeArgs,
+    pub(crate) node: NodeArgs,
 
     /// A health check of the service, such as tcp:127.0.0.1:8080; repeatable; only with a single --service
     #[arg(long, env = "TIDINGS_CHECK", value_name = "CHECK", value_delimiter = '\n', value_parser = check::parse_or_none)]
