@@ -226,7 +226,7 @@ impl HttpServer {
 
 /// Returns a listener and the address that it has got.
 fn listen_for_http(bind: SocketAddr) -> Result<(TcpListener, SocketAddr), HttpError> {
-    let failed = |error| HttpError::Bind { addr: bind, error };
+    let failed = |error| HttpError::Bind { api: "HTTP", addr: bind, error };
     let listener = listen(bind).map_err(failed)?;
     let addr = listener.local_addr().map_err(failed)?;
     Ok((listener, addr))

@@ -8,8 +8,6 @@ pub mod catalog;
 pub mod checks;
 #[doc(hidden)]
 pub mod connections;
-#[doc(hidden)]
-pub mod counters;
 pub mod dns;
 #[doc(hidden)]
 pub mod fallback;

@@ -103,7 +103,8 @@ fn restored(tidings: &CommandLine<'_>, release: &Release) -> Facts {
     drop(agents);
     // The members run on other ports than those that were saved, so they cannot meet here.
     for (me, other) in [(0, 1), (1, 0)] {
-        let (_, start) = DataDir::open(&tidings.dir.join(MEMBERS[me]), NodeId(0), 0).expect("it can be used");
+        let (_, start) =
+            DataDir::open(cluster(), &tidings.dir.join(MEMBERS[me]), NodeId(0), 0).expect("it can be used");
         let is_other = |id: &NodeId| id.to_string() == ids[other];
         let saved = start.peers.iter().filter(|(id, _)| is_other(id));
         found.extend(saved.map(|(_, address)| format!("peers: {} knows {} at {address}", MEMBERS[me], MEMBERS[other])));

@@ -36,6 +36,7 @@
 
 pub mod collect;
 pub mod counters;
+pub mod declared_counter;
 pub mod detector;
 pub mod effect;
 pub mod grammar;

@@ -19,6 +19,7 @@ pub use crate::registry::drain::{DRAIN_TIMED_OUT_TAG, PROGRAM_ENDED_TAG};
 pub use crate::registry::handle::WeakRegistry;
 pub use crate::registry::options::{JoinPolicyKind, MemberOptions};
 pub use crate::registry::parent::{ParentMember, worker_variables};
+pub use crate::registry::protocol::ProtocolLayer;
 pub use crate::registry::seam::{AgentSeam, IdReader};
 pub use crate::select::filter::schema::{FieldKind, FieldValue, Fields, Schema};
 pub use crate::store::journal::{Journal, JournalEntry, replays_whole};
@@ -74,8 +75,8 @@ pub mod machine {
 /// Pages of metrics.
 pub mod metrics {
     pub use crate::metrics::{
-        AddedSeries, DisplayedCounters, LIMITS_HIT, Labels, MEMBER_COUNTERS, MetricFamily, MetricKind, MetricsFormat,
-        MetricsPage, SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX, counter, counters, gauge, write_member,
+        AddedSeries, Labels, MetricFamily, MetricKind, MetricsFormat, MetricsPage, SELECTIONS_SHOWN_MAX,
+        SERVICES_SHOWN_MAX, write_member,
     };
 }
 

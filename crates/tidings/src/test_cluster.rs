@@ -343,7 +343,7 @@ mod tests {
         };
         let sent = async || {
             let socket = a.seam().member_stats().await.unwrap().socket;
-            (socket.gossip_sent.datagrams, socket.quic_sent.datagrams)
+            (socket.gossip_sent_datagrams, socket.quic_sent_datagrams)
         };
         eventually("they are connected", async || connected().await > 0).await;
         cluster.partition(["b"]);

@@ -300,7 +300,7 @@ impl World {
 
     /// How often self-preservation started in the views of all hosts, because most instances of a service were lost at
     /// once. Only hosts with a view count, see [`WorldConfig::views`].
-    pub fn mass_drops(&self) -> u64 {
+    pub fn mass_drops(&self) -> usize {
         self.hosts.iter().filter_map(|host| host.view.as_ref()).map(|view| view.sizes().mass_drops).sum()
     }
 

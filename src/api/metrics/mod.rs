@@ -4,7 +4,6 @@
 mod format;
 mod process;
 mod sources;
-mod table;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -68,7 +67,7 @@ const CHECKS: MetricFamily = MetricFamily::new(
 );
 
 fn whole(page: &mut MetricsPage, http: &HttpState, stats: &MemberStats) {
-    let figures = operations::metrics_with(http, stats);
+    let counters: Vec<_> = operations::agent_counters(http).collect();
     let tallies = http.registry.seam().service_counters();
     let (results, results_left_out) = http.services.results();
     let left_out = [
@@ -78,9 +77,8 @@ fn whole(page: &mut MetricsPage, http: &HttpState, stats: &MemberStats) {
     ];
     let outages = if http.knows_nothing() { Vec::new() } else { http.outages.gone(&http.reader) };
     let gone: Vec<_> = outages.iter().map(|outage| outage.name.parts()).collect();
-    let added = AddedSeries { left_out: &left_out, limits_hit: &table::limits_hit(&figures), gone_services: &gone };
+    let added = AddedSeries { left_out: &left_out, counters: &counters, gone_services: &gone };
     write_member(page, &http.registry, &http.cluster, stats, added);
-    table::write(page, &figures);
     page.family(START);
     let up = u64::try_from(http.started_at.elapsed().as_millis()).unwrap_or(u64::MAX);
     page.series(&[], unix_ms().saturating_sub(up) as f64 / 1e3);
@@ -100,4 +98,40 @@ fn whole(page: &mut MetricsPage, http: &HttpState, stats: &MemberStats) {
     page.series(&[], tallies.discoveries_unknown.load(Ordering::Relaxed) as f64);
     sources::write(page, http);
     process::write(page);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use tidings_agent_base::dns::DnsStats;
+    use tidings_agent_base::http::counters::HttpStats;
+    use tidings_agent_base::services::LocalServiceStats;
+    use tidings_core::declared_counter::ShownAs;
+
+    use super::*;
+
+    /// Checks names by the rules of Prometheus, as `promtool check metrics` does.
+    #[test]
+    fn each_counter_has_a_name_and_a_series_of_its_own_as_prometheus_wants_them() {
+        let units = ["s", "ms", "us", "ns", "sec", "b", "kb", "mb", "gb", "tb", "pb", "m", "h", "d"];
+        let member = MemberStats::default();
+        let of_servers = HttpStats::default().declared().chain(DnsStats::default().declared());
+        let (mut names, mut series) = (BTreeSet::new(), BTreeSet::new());
+        for (counter, _) in member.declared().chain(LocalServiceStats::default().declared()).chain(of_servers) {
+            assert!(names.insert(counter.name), "{} twice", counter.name);
+            let (name, help, label) = match counter.shown {
+                ShownAs::Counter | ShownAs::Gauge => (counter.metric, counter.help, ""),
+                ShownAs::Converted(name, _) => (name, counter.help, ""),
+                ShownAs::Series(family, label) => (family.name, family.help, label),
+                ShownAs::Limit(limit) => ("tidings_limits_hit", counter.help, limit),
+                ShownAs::Hidden => continue,
+            };
+            assert!(series.insert((name, label)), "{name} {label} twice");
+            assert!(name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_'), "{name}");
+            assert!(!name.split('_').any(|part| units.contains(&part)), "{name}: a unit is spelled out");
+            assert!(["_total", "_count", "_sum", "_bucket", "_info"].iter().all(|end| !name.ends_with(end)), "{name}");
+            assert!(help.ends_with('.') && help.len() > 10, "{name}: {help}");
+        }
+    }
 }

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 
 use crate::state::HttpState;
 use tidings::Registry;
-use tidings::registry::{ForgetError, ForgetRefusal};
+use tidings::registry::{ForgetRefusal, MemberChangeError};
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_core::effect::InputError;
 use tidings_core::membership::{Member, MemberState, NodeId};
@@ -21,13 +21,13 @@ pub(crate) async fn by_name(http: &HttpState, asked: &str, is_forced: bool) -> R
     }
     match forget(&http.registry, member.peer.id, is_forced).await {
         Ok(()) => Ok(member),
-        Err(ForgetError::Stopped(reason)) => Err(reason.into()),
-        Err(ForgetError::Refused(error)) => Err(refused(with_advice(&error))),
+        Err(MemberChangeError::Stopped(reason)) => Err(reason.into()),
+        Err(MemberChangeError::Refused(error)) => Err(refused(with_advice(&error))),
         Err(error) => Err(refused(error.to_string())),
     }
 }
 
-pub(crate) async fn forget(registry: &Registry, id: NodeId, is_forced: bool) -> Result<(), ForgetError> {
+pub(crate) async fn forget(registry: &Registry, id: NodeId, is_forced: bool) -> Result<(), MemberChangeError> {
     if is_forced { registry.force_forget(id).await } else { registry.forget(id).await }
 }
 

@@ -10,24 +10,23 @@ use std::time::Duration;
 use axum::http::StatusCode;
 
 use super::state::HttpState;
-use tidings::internal::MemberStats;
 use tidings::registry::Drained;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_core::collect::CollectTree as _;
+use tidings_core::declared_counter::DeclaredCounter;
 use tidings_core::membership::{Member, NodeId};
 
 /// Every metric by name: of the member, the registered services, the HTTP server and DNS.
 pub(crate) async fn metrics(http: &HttpState) -> Result<BTreeMap<&'static str, u64>, ErrorResponse> {
     let stats = http.registry.seam().member_stats().await?;
-    Ok(metrics_with(http, &stats))
+    let of_agent = agent_counters(http).map(|(counter, value)| (counter.name, value));
+    Ok(stats.each().chain(of_agent).collect_tree())
 }
 
-/// Every metric by name, for a caller that has already read `stats`, the metrics of the member.
-pub(crate) fn metrics_with(http: &HttpState, stats: &MemberStats) -> BTreeMap<&'static str, u64> {
-    let mut figures: BTreeMap<_, _> =
-        stats.each().chain(http.services.stats().each()).chain(http.stats().each()).collect_tree();
-    figures.extend(http.dns.iter().flat_map(|dns| dns.read().each()));
-    figures
+/// The counters of the registered services, of the HTTP server, and of DNS if it runs.
+pub(crate) fn agent_counters(http: &HttpState) -> impl Iterator<Item = (&'static DeclaredCounter, u64)> {
+    let of_dns = http.dns.iter().flat_map(|dns| dns.read().declared());
+    http.services.stats().declared().chain(http.stats().declared()).chain(of_dns)
 }
 
 /// Finds a member by name or id. A name takes precedence over an id. If several members have the name, one that is

@@ -10,7 +10,7 @@ use super::query::flag;
 use super::write::done;
 use crate::operations::forget::{by_name, forget, refused, with_advice};
 use crate::state::HttpState;
-use tidings::registry::{ForgetError, ForgetRefusal};
+use tidings::registry::{ForgetRefusal, MemberChangeError};
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::query::QueryString;
 use tidings_core::effect::InputError;
@@ -47,8 +47,8 @@ pub(super) async fn unreachable(
         }
         for (result, member) in under_way.join_all().await {
             match result {
-                Ok(()) | Err(ForgetError::Refused(InputError::NotForgotten(ForgetRefusal::Gone { .. }))) => {}
-                Err(ForgetError::Stopped(reason)) => return Err(reason.into()),
+                Ok(()) | Err(MemberChangeError::Refused(InputError::NotForgotten(ForgetRefusal::Gone { .. }))) => {}
+                Err(MemberChangeError::Stopped(reason)) => return Err(reason.into()),
                 Err(error) => refusals.push(format!("{:?}: {error}", &*member.name)),
             }
         }

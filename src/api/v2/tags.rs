@@ -10,7 +10,7 @@ use super::json::ok;
 use super::types::{TagsChangeJson, TagsJson, TagsReplacementJson};
 use super::write::read;
 use crate::state::HttpState;
-use tidings::registry::ChangeTagsError;
+use tidings::registry::MemberChangeError;
 use tidings_agent_base::http::error_response::ErrorResponse;
 use tidings_agent_base::http::query::QueryString;
 use tidings_agent_base::http::request_json::RequestJson;
@@ -37,10 +37,10 @@ pub(super) async fn change(
     Ok(ok(&TagsJson { tags: http.registry.change_tags(set, remove).await.map_err(refusal)? }))
 }
 
-fn refusal(error: ChangeTagsError) -> ErrorResponse {
+fn refusal(error: MemberChangeError) -> ErrorResponse {
     match error {
-        ChangeTagsError::Invalid(error) => ErrorResponse::bad_request(error.to_string()),
-        ChangeTagsError::Stopped(reason) => reason.into(),
+        MemberChangeError::Invalid(error) => ErrorResponse::bad_request(error.to_string()),
+        MemberChangeError::Stopped(reason) => reason.into(),
         error => ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string()),
     }
 }

@@ -6,13 +6,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::RecordType;
 
-use crate::counters::{LabeledFamily, counters};
+use tidings_core::counters;
+use tidings_core::declared_counter::LabeledFamily;
 
 counters! {
     /// The live counters of the DNS server.
     live pub(super) struct DnsCounters(DnsCounter, DnsCounter::read) {}
     /// The counters of a DNS server since its start.
-    pub struct DnsStats {
+    #[non_exhaustive]
+    pub struct DnsStats(u64) {
         /// Queries over UDP.
         udp: "dns_queries_udp" => Series(&TRANSPORT_QUERIES, "udp"),
         /// Queries over TCP.
@@ -100,37 +102,26 @@ counters! {
     }
 }
 
-const QUERIES: LabeledFamily =
-    LabeledFamily { name: "tidings_dns_queries", label: "type", help: "DNS queries by record type." };
+const QUERIES: LabeledFamily = LabeledFamily::counters("tidings_dns_queries", "type", "DNS queries by record type.");
 const TRANSPORT_QUERIES: LabeledFamily =
-    LabeledFamily { name: "tidings_dns_transport_queries", label: "transport", help: "DNS queries by transport." };
-const ANSWERS: LabeledFamily =
-    LabeledFamily { name: "tidings_dns_answers", label: "code", help: "DNS responses by result." };
-const ANSWERS_SHORT: LabeledFamily = LabeledFamily {
-    name: "tidings_dns_answers_short",
-    label: "why",
-    help: "DNS responses without some records: they did not fit, or exceeded the limit on records.",
-};
-const RATE_LIMITED: LabeledFamily = LabeledFamily {
-    name: "tidings_dns_rate_limited",
-    label: "answer",
-    help: "DNS queries above the rate limit of their network.",
-};
-const RECURSOR_QUERIES: LabeledFamily = LabeledFamily {
-    name: "tidings_dns_recursor_queries",
-    label: "result",
-    help: "Queries to recursors for the host names of instances.",
-};
-const FAILURES: LabeledFamily = LabeledFamily {
-    name: "tidings_dns_failures",
-    label: "of",
-    help: "Errors of the operating system while serving DNS.",
-};
-const CONNECTIONS_CUT: LabeledFamily = LabeledFamily {
-    name: "tidings_dns_connections_cut",
-    label: "why",
-    help: "DNS connections that were closed early.",
-};
+    LabeledFamily::counters("tidings_dns_transport_queries", "transport", "DNS queries by transport.");
+const ANSWERS: LabeledFamily = LabeledFamily::counters("tidings_dns_answers", "code", "DNS responses by result.");
+const ANSWERS_SHORT: LabeledFamily = LabeledFamily::counters(
+    "tidings_dns_answers_short",
+    "why",
+    "DNS responses without some records: they did not fit, or exceeded the limit on records.",
+);
+const RATE_LIMITED: LabeledFamily =
+    LabeledFamily::counters("tidings_dns_rate_limited", "answer", "DNS queries above the rate limit of their network.");
+const RECURSOR_QUERIES: LabeledFamily = LabeledFamily::counters(
+    "tidings_dns_recursor_queries",
+    "result",
+    "Queries to recursors for the host names of instances.",
+);
+const FAILURES: LabeledFamily =
+    LabeledFamily::counters("tidings_dns_failures", "of", "Errors of the operating system while serving DNS.");
+const CONNECTIONS_CUT: LabeledFamily =
+    LabeledFamily::counters("tidings_dns_connections_cut", "why", "DNS connections that were closed early.");
 
 /// A counter that several threads can share.
 #[derive(Default, Debug)]

@@ -136,8 +136,8 @@ impl HttpServerConfig {
     /// Checks that an address which other machines can reach is protected by tokens and HTTPS, or explicitly insecure.
     ///
     /// # Errors
-    /// [`HttpError::NotLoopback`] or [`HttpError::ApiNotLoopback`] if an address is not protected, and
-    /// [`HttpError::NotBuilt`]. [`HttpError::Bind`] if [`local_bind`](Self::local_bind) is not on loopback.
+    /// [`HttpError::NotLoopback`] if an address is not protected, and [`HttpError::NotBuilt`].
+    /// [`HttpError::Bind`] if [`local_bind`](Self::local_bind) is not on loopback.
     pub fn check(&self) -> Result<(), HttpError> {
         for (feature, is_open, is_built) in [
             ("etcd", self.apis.etcd, cfg!(feature = "etcd")),
@@ -154,15 +154,15 @@ impl HttpServerConfig {
         let is_exposed =
             |addr: &SocketAddr| !(addr.ip().to_canonical().is_loopback() || is_guarded || self.is_insecure);
         if is_exposed(&self.bind) {
-            return Err(HttpError::NotLoopback { addr: self.bind });
+            return Err(HttpError::NotLoopback { api: "HTTP", addr: self.bind });
         }
         if let Some(addr) = self.local_bind.filter(|addr| !addr.ip().to_canonical().is_loopback()) {
             let error = io::Error::new(io::ErrorKind::InvalidInput, "the second address must be on loopback");
-            return Err(HttpError::Bind { addr, error });
+            return Err(HttpError::Bind { api: "HTTP", addr, error });
         }
         for (api, addr) in [("ZooKeeper", self.apis.zookeeper), ("Nacos", self.apis.nacos)] {
             if let Some(addr) = addr.filter(is_exposed) {
-                return Err(HttpError::ApiNotLoopback { api, addr });
+                return Err(HttpError::NotLoopback { api, addr });
             }
         }
         self.apis.nacos.map_or(Ok(()), |addr| nacos_grpc_addr(addr).map(drop))
@@ -175,11 +175,13 @@ impl HttpServerConfig {
 pub enum HttpError {
     /// Other machines can reach the address, and it is not protected by tokens and HTTPS.
     #[error(
-        "cannot serve HTTP on {addr}: other machines can reach it; give it tokens and a certificate, or allow it to \
+        "cannot serve {api} on {addr}: other machines can reach it; give it tokens and a certificate, or allow it to \
              be insecure"
     )]
     NotLoopback {
-        /// The address of the server.
+        /// What was to be served, such as `HTTP` or `Nacos`.
+        api: &'static str,
+        /// Its address.
         addr: SocketAddr,
     },
     /// An API is to be opened that this build lacks.
@@ -189,9 +191,11 @@ pub enum HttpError {
         feature: &'static str,
     },
     /// The address could not be bound.
-    #[error("cannot serve HTTP on {addr}: {error}")]
+    #[error("cannot serve {api} on {addr}: {error}; give it another address")]
     Bind {
-        /// The address of the server.
+        /// What was to be served, such as `HTTP` or `Nacos`.
+        api: &'static str,
+        /// Its address.
         addr: SocketAddr,
         /// The error of the operating system.
         error: io::Error,
@@ -205,27 +209,6 @@ pub enum HttpError {
     /// The threads of the server could not be started.
     #[error("cannot start the threads of the HTTP server: {0}")]
     Threads(io::Error),
-    /// Like [`NotLoopback`](Self::NotLoopback), for an API with an address of its own.
-    #[error(
-        "cannot serve {api} on {addr}: other machines can reach it; give it tokens and a certificate, or allow it to \
-             be insecure"
-    )]
-    ApiNotLoopback {
-        /// The name of the API.
-        api: &'static str,
-        /// Its address.
-        addr: SocketAddr,
-    },
-    /// Like [`Bind`](Self::Bind), for an API with an address of its own.
-    #[error("cannot serve {api} on {addr}: {error}; give it another address")]
-    ApiBind {
-        /// The name of the API.
-        api: &'static str,
-        /// Its address.
-        addr: SocketAddr,
-        /// The error of the operating system.
-        error: io::Error,
-    },
 }
 
 /// A setting of the agent, as `/v2/config` displays it.

@@ -3,8 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::unfinished::UnfinishedBodies;
-use crate::counters::{LabeledFamily, counters};
 use tidings::internal::NameCounters;
+use tidings_core::counters;
+use tidings_core::declared_counter::LabeledFamily;
 
 counters! {
     /// The live counters of the HTTP server.
@@ -17,7 +18,8 @@ counters! {
         pub by_route: NameCounters<u16>,
     }
     /// The counters of the HTTP server since its start.
-    pub struct HttpStats {
+    #[non_exhaustive]
+    pub struct HttpStats(u64) {
         /// HTTP requests.
         requests: "http_requests" => Hidden,
         /// Responses with a status of 400 to 499.
@@ -99,11 +101,11 @@ counters! {
     }
 }
 
-const CERTIFICATE_READINGS: LabeledFamily = LabeledFamily {
-    name: "tidings_http_certificate_readings",
-    label: "result",
-    help: "Times that a SIGHUP found a new certificate for HTTPS, or files that cannot be used.",
-};
+const CERTIFICATE_READINGS: LabeledFamily = LabeledFamily::counters(
+    "tidings_http_certificate_readings",
+    "result",
+    "Times that a SIGHUP found a new certificate for HTTPS, or files that cannot be used.",
+);
 
 /// Increments a counter, and decrements it when dropped.
 pub struct GaugeGuard<'a>(&'a AtomicU64);

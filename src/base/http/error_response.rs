@@ -187,10 +187,8 @@ impl From<KeysError> for ErrorResponse {
         match error {
             KeysError::Stopped(reason) => reason.into(),
             KeysError::Forbidden(why) => Self::new(StatusCode::FORBIDDEN, why),
-            KeysError::NoKey | KeysError::NotProven | KeysError::Ring(_) | KeysError::Unconfirmed { .. } => {
-                Self::new(StatusCode::CONFLICT, error.to_string())
-            }
-            error => Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
+            KeysError::Tls(_) => Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
+            error => Self::new(StatusCode::CONFLICT, error.to_string()),
         }
     }
 }

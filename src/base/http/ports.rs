@@ -41,14 +41,14 @@ pub(crate) fn nacos_grpc_addr(mut addr: SocketAddr) -> Result<SocketAddr, HttpEr
     let Some(port) = addr.port().checked_add(NACOS_GRPC_OFFSET) else {
         let highest = u16::MAX - NACOS_GRPC_OFFSET;
         let text = format!("its gRPC needs the port plus {NACOS_GRPC_OFFSET}, so the highest is {highest}");
-        return Err(HttpError::ApiBind { api: "Nacos", addr, error: io::Error::other(text) });
+        return Err(HttpError::Bind { api: "Nacos", addr, error: io::Error::other(text) });
     };
     addr.set_port(port);
     Ok(addr)
 }
 
 fn bind(api: &'static str, addr: SocketAddr) -> Result<ApiPorts, HttpError> {
-    let failed = |error| HttpError::ApiBind { api, addr, error };
+    let failed = |error| HttpError::Bind { api, addr, error };
     let listener = listen(addr).map_err(failed)?;
     Ok(ApiPorts { addr: listener.local_addr().map_err(failed)?, listeners: vec![listener] })
 }

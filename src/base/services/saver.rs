@@ -198,6 +198,9 @@ fn hangs(dir: &Path, waited: Duration) -> DataDirError {
 fn copy_of(error: &DataDirError) -> DataDirError {
     match error {
         DataDirError::InUse { path } => DataDirError::InUse { path: path.clone() },
+        DataDirError::OtherCluster { path, saved, wanted } => {
+            DataDirError::OtherCluster { path: path.clone(), saved: saved.clone(), wanted: wanted.clone() }
+        }
         DataDirError::NewerFormat { path, found } => DataDirError::NewerFormat { path: path.clone(), found: *found },
         DataDirError::Io { doing, path, error } => {
             let copy = || std::io::Error::new(error.kind(), error.to_string());

@@ -2,9 +2,10 @@
 
 use tidings_writes::WriteCounts;
 
-crate::counters::counters! {
+tidings_core::counters! {
     /// Counters since the start, and current numbers, of the services registered at this agent.
-    pub struct LocalServiceStats {
+    #[non_exhaustive]
+    pub struct LocalServiceStats(u64) {
         /// Instances registered at this agent.
         instances: "agent_instances" => Gauge,
         /// Health checks.

@@ -234,8 +234,7 @@ fn parse_deregister_after(text: &str) -> Result<Duration, String> {
 
 fn refused(error: &HttpError) -> CliFailure {
     let exit = match error {
-        HttpError::NotLoopback { addr } => return unprotected("HTTP", *addr),
-        HttpError::ApiNotLoopback { api, addr } => return unprotected(api, *addr),
+        HttpError::NotLoopback { api, addr } => return unprotected(api, *addr),
         HttpError::Tokens(TokensError::Readable { .. }) => {
             let next = "or use --allow-readable-token-file if they cannot write it";
             return CliFailure::new(Exit::Refused, format!("{error}, {next}"));

@@ -8,7 +8,9 @@ use std::time::Duration;
 use super::tuning;
 use tidings::MemberTags;
 use tidings::internal::machine::DEFAULT_GOSSIP;
-use tidings::internal::{Advertise, JoinPolicyKind, MemberOptions, RECORDING_BYTES_MAX, Target, TargetError};
+use tidings::internal::{
+    Advertise, JoinPolicyKind, MemberOptions, ProtocolLayer, RECORDING_BYTES_MAX, Target, TargetError,
+};
 use tidings::registry::{Builder, Registry};
 use tidings_agent_base::services::ServiceDefinition;
 use tidings_core::grammar::parse_socket_addr;
@@ -313,11 +315,11 @@ impl NodeArgs {
 
     /// Returns a builder for the member without its keys, and an estimate of how the member will work.
     pub(crate) fn builder(&self) -> Result<(Builder, Estimate), CliFailure> {
-        let explicit = tuning::settings(&self.tuning);
-        let tuning = explicit.and_then(|explicit| self.profile.settings(self.detect_within, &explicit));
-        let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
-        let estimate = Estimate::of(&tuning, &self.profile.conditions());
+        let wrong = |error| CliFailure::caused(Exit::Usage, &error);
+        let single = tuning::settings(&self.tuning).map_err(wrong)?.into_iter();
+        let single = single.map(|(setting, value)| (setting.name, value)).collect();
         let options = MemberOptions {
+            protocol: ProtocolLayer { profile: Some(self.profile), detect_within: self.detect_within, single },
             bind: Some(self.bind),
             advertise: Some(self.advertise.clone()),
             join: self.join.iter().flat_map(|targets| targets.0.iter().cloned()).collect(),
@@ -337,7 +339,9 @@ impl NodeArgs {
             identity_operators: self.identity.identity_operators.clone(),
             allow_default_policy: self.identity.allow_default_policy,
         };
-        Ok((options.apply(Registry::builder(&self.cluster, &self.name)).core_tuning(tuning), estimate))
+        let builder = options.apply(Registry::builder(&self.cluster, &self.name));
+        let estimate = builder.estimate().map_err(wrong)?;
+        Ok((builder, estimate))
     }
 
     /// How the node prints its view. Follows from `--output`, `--control` and whether standard output is a terminal.

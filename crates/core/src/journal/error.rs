@@ -6,6 +6,21 @@ use std::path::PathBuf;
 /// Why a data directory cannot be used. Its content is not lost.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
+    /// The directory belongs to another cluster.
+    #[error(
+        "cannot use the data directory {:?}: it belongs to the cluster {saved:?}, but this member is in {wanted:?}. \
+         Nothing was changed. Correct --cluster, or give --data-dir an empty directory. Only if you are renaming that \
+         cluster, delete {path:?}",
+        path.parent().unwrap_or(path)
+    )]
+    OtherCluster {
+        /// The file with the name.
+        path: PathBuf,
+        /// The name in it.
+        saved: String,
+        /// The cluster of this member.
+        wanted: String,
+    },
     /// Another running process uses the directory.
     #[error("data directory {path:?} is in use by another process; each member needs its own name and directory")]
     InUse {

@@ -20,6 +20,7 @@ pub struct SourceStatus {
     /// The number of its instances.
     pub instances: usize,
     /// The members that import it, in the order of their ids.
+    #[doc(hidden)]
     pub importers: Vec<ImporterStatus>,
 }
 

@@ -44,7 +44,7 @@ pub struct View {
     /// Mass drops that began or ended since [`View::take_mass_drop_events`] was last called.
     mass_drop_events: Vec<Event>,
     preserved: usize,
-    mass_drops: u64,
+    mass_drops: usize,
     /// Why all instances whose owner does not answer are kept; `None` if self-preservation decides for each service.
     keep_reason: Option<KeepReason>,
     regions: Regions,
@@ -376,17 +376,19 @@ fn by_name(member: &Member) -> impl Fn(&Arc<Member>) -> std::cmp::Ordering {
     |other| (&other.name, other.peer.id).cmp(&(&member.name, member.peer.id))
 }
 
-/// The sizes of a view.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, serde::Serialize)]
-pub struct Sizes {
-    /// Known members, including those that are down.
-    pub members: usize,
-    /// Services with at least one known instance.
-    pub services: usize,
-    /// Known instances, healthy or not.
-    pub instances: usize,
-    /// Services that lost most of their instances at once, so that the lost ones are kept.
-    pub guarded: usize,
-    /// How often a service lost most of its instances at once.
-    pub mass_drops: u64,
+crate::counters! {
+    /// The sizes of a view.
+    #[derive(serde::Serialize)]
+    pub struct Sizes(usize) {
+        /// Known members, including those that are down.
+        members: "view_members" => Gauge,
+        /// Services with at least one known instance.
+        services: "view_services" => Gauge,
+        /// Known instances, healthy or not.
+        instances: "view_instances" => Gauge,
+        /// Services in self-preservation: most instances were lost at once, so the last known good ones are kept.
+        guarded: "view_services_preserved" => Gauge,
+        /// Times that most instances of a service were lost at once.
+        mass_drops: "view_mass_drops" => Counter,
+    }
 }

@@ -15,7 +15,7 @@ use crate::driver::operator::{ChangedInstance, OwnerRefusal};
 use crate::driver::stats::MemberStats;
 use crate::identity::IdentityError;
 use crate::identity::renewal::Renewal;
-use crate::registry::{ChangeTagsError, TagEdit};
+use crate::registry::{MemberChangeError, TagEdit};
 use crate::trust::rotate::{KeyChange, KeysError, KeysStatus};
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{DeliveryResult, Input, InputError, StreamFailure};
@@ -76,7 +76,7 @@ pub(crate) enum DriverCommand {
     /// Ask the members that may lack this member's rules, and report which members are known to have them.
     SurveyRules(oneshot::Sender<BTreeMap<NodeId, bool>>),
     /// Change the tags of this member, and report all its tags.
-    Tags(TagEdit, oneshot::Sender<Result<MemberTags, ChangeTagsError>>),
+    Tags(TagEdit, oneshot::Sender<Result<MemberTags, MemberChangeError>>),
     /// Publish where this member stands in a planned restart.
     SetRestart(RestartPhase),
     /// Publish the inputs of an importer, and report their results.

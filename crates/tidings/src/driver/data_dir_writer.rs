@@ -103,7 +103,7 @@ impl DataDirWriter {
         panics: &Panics,
     ) -> Result<(Self, Option<SavedView>), DataDirError> {
         let now = unix_ms() / 1_000;
-        let (mut dir, start) = DataDir::open_in(Some(&config.cluster), &path, config.id, now)?;
+        let (mut dir, start) = DataDir::open(&config.cluster, &path, config.id, now)?;
         if let Some(error) = &start.unwritten {
             tracing::warn!(target: NODE_LOG, "{error}: the id of this start is not saved, and a restart may come back as \
                 another member; free space, or let this user write there (tried again every {} s)", SAVE_EVERY.as_secs());

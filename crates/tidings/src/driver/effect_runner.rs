@@ -32,7 +32,7 @@ use crate::net::send_rationing::SendRationing;
 use crate::net::sent_datagrams::SentDatagrams;
 use crate::net::socket::Socket;
 use crate::net::streams::{InboundRequest, Streams};
-use crate::registry::{ChangeTagsError, TagEdit};
+use crate::registry::{MemberChangeError, TagEdit};
 use crate::store::data_dir::SavedAddress;
 use crate::store::recorder::Recorder;
 use crate::trust::keys::Keyring;
@@ -187,9 +187,9 @@ impl EffectRunner {
     }
 
     /// Changes the tags of this member, and returns all its tags.
-    pub(super) fn edit_tags(&mut self, edit: TagEdit) -> Result<MemberTags, ChangeTagsError> {
+    pub(super) fn edit_tags(&mut self, edit: TagEdit) -> Result<MemberTags, MemberChangeError> {
         let tags = edit.apply(self.node.tags())?;
-        self.handle_input(Input::SetTags(tags.clone())).map_err(ChangeTagsError::Refused)?;
+        self.handle_input(Input::SetTags(tags.clone())).map_err(MemberChangeError::Refused)?;
         Ok(tags)
     }
 

@@ -308,7 +308,7 @@ impl Driver {
         if self.effects.node().is_ready() || !self.effects.has_responding_peer() {
             return;
         }
-        let (received, stored) = (self.socket.stats().quic_received.bytes, self.effects.node().record_bytes());
+        let (received, stored) = (self.socket.stats().quic_received_bytes, self.effects.node().record_bytes());
         // With identities, the parts of a set are stored only when the last one has come.
         let stored = stored + self.shared.identity.as_ref().map_or(0, |_| PARTIAL_SET_BYTES_MAX as u64 / 4);
         let before = self.shared.join_progress.load().as_deref().copied();

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use super::gate::Gate;
-use crate::net::socket::{SocketStats, Traffic};
+use crate::net::socket_stats::SocketStats;
 use crate::net::streams::StreamStats;
 use crate::store::recorder::RecordStats;
 use crate::trust::seal::SealStats;
+use tidings_core::counters;
 use tidings_core::counters::Counters;
+use tidings_core::declared_counter::{DeclaredCounter, LabeledFamily};
 use tidings_core::histogram::Histogram;
 use tidings_core::node::{Node, QueueLengths};
 use tidings_core::view::Sizes;
@@ -15,73 +17,85 @@ use tidings_core::view::Sizes;
 /// If a timer fires more than this much too late, this process has stalled. That is counted and logged.
 pub(crate) const STALL: Duration = Duration::from_millis(250);
 
-/// Metrics of a driver.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
-pub struct DriverStats {
-    /// Turns of the driver's loop.
-    pub turns: u64,
-    /// Timers that fired more than [`STALL`] too late, because this process or its machine did not run.
-    pub stalls: u64,
-    /// The longest delay of a timer that fired more than [`STALL`] too late, in milliseconds.
-    pub stall_longest_ms: u64,
-    /// Datagrams that were not sent because they can never be sent to their address.
-    pub sends_failed: u64,
-    /// Datagrams to silent addresses that were not sent, because half of the send buffer was in use.
-    pub sends_rationed: u64,
-    /// Outgoing requests that were refused because too many were open.
-    pub requests_refused: u64,
-    /// Incoming requests that were refused because too many were open.
-    pub inbound_refused: u64,
-    /// Keyrings of other members that were refused because their revision is too far above that of this member's
-    /// keyring.
-    pub keyrings_refused: u64,
-    /// Instances that did not fit into the saved view when it was last written, see
-    /// [`VIEW_BYTES_MAX`](crate::store::saved_view::VIEW_BYTES_MAX).
-    pub saved_view_left_out: u64,
-    /// 1 while the state files in the data directory cannot be written.
-    pub state_unwritten: u64,
-    /// 1 while a write to the data directory hangs.
-    pub state_hanging: u64,
-    /// Entries of damaged state files that were lost at the start. Registered services are not counted here.
-    pub state_entries_lost: u64,
-    /// Panics of the member's tasks. Each is a bug.
-    pub task_panics: u64,
-    /// Members to which this one should hold an idle connection.
-    pub neighbours: u64,
-    /// Members to which this one holds an idle connection.
-    pub neighbours_connected: u64,
-    /// TCP connections on which no member of this cluster introduced itself.
-    pub neighbours_refused: u64,
-    /// The size of the messages that are kept for members that have missed them, in bytes.
-    pub kept_message_bytes: u64,
-    /// Times that a subscriber lost messages because it read too slowly.
-    pub slow_subscribers: u64,
-    /// The values of all members.
-    pub values: u64,
-    /// 1 while the watchdog finds that the program's runtime is blocked.
-    pub runtime_stalled: u64,
-    /// Times that the watchdog found the program's runtime blocked.
-    pub runtime_stalls: u64,
-    /// Times that the program's runtime ran again after a stall.
-    pub runtime_recoveries: u64,
-    /// Runs of the program's own health checks that passed.
-    pub checks_passed: u64,
-    /// Runs of the program's own health checks that failed, panicked or took too long.
-    pub checks_failed: u64,
-    /// The program's own health checks whose last run failed.
-    pub checks_failing: u64,
-    /// Requests of operators that this member passed on, and that were answered.
-    pub operator_requests_answered: u64,
-    /// Requests of operators that this member passed on, and that got no answer.
-    pub operator_requests_unanswered: u64,
-    /// Questions for operators, also about keys and for explanations, that failed at a member that is not reachable.
-    pub operator_questions_to_lost_members: u64,
-    /// Requests of operators that came from other members, and were served.
-    pub operator_requests_served: u64,
-    /// Requests of operators that came from other members, and were refused.
-    pub operator_requests_refused: u64,
+counters! {
+    /// Metrics of a driver.
+    pub struct DriverStats(u64) {
+        /// Iterations of the member's event loop.
+        turns: "driver_iterations" => Counter,
+        /// Timers that fired more than 250 ms late, because the process stalled.
+        stalls: "driver_stalls" => Counter,
+        /// Longest delay of a timer.
+        stall_longest_ms: "driver_stall_longest_ms" => Converted("tidings_driver_stall_longest_seconds", 1e-3),
+        /// Datagrams that can never be sent to their address.
+        sends_failed: "driver_sends_failed" => Counter,
+        /// Datagrams to silent addresses that were not sent, because half of the send buffer was in use.
+        sends_rationed: "driver_sends_rationed" => Counter,
+        /// Outgoing requests that were refused because too many were open.
+        requests_refused: "driver_outbound_requests_refused" => Limit("driver_outbound_requests"),
+        /// Incoming requests that were refused because too many were open.
+        inbound_refused: "driver_inbound_requests_refused" => Limit("driver_inbound_requests"),
+        /// Keyrings of other members that were refused because their revision is too far above that of this member's
+        /// keyring.
+        keyrings_refused: "driver_keyrings_refused" => Limit("keyring_revisions"),
+        /// Instances that the saved view had no room for.
+        saved_view_left_out => Gauge,
+        /// 1 while the data directory cannot be written.
+        state_unwritten => Gauge,
+        /// 1 while a write to the data directory hangs.
+        state_hanging => Gauge,
+        /// Entries of damaged state files that were lost at the start, registered services aside.
+        state_entries_lost => Gauge,
+        /// Panics of this member's tasks: each is a bug.
+        task_panics => Counter,
+        /// Members to which this one should hold an idle connection.
+        neighbours => Gauge,
+        /// Members to which this one holds an idle connection.
+        neighbours_connected => Gauge,
+        /// TCP connections on which no member introduced itself, except host probes.
+        neighbours_refused => Counter,
+        /// Size of the messages that are kept for members that have missed them.
+        kept_message_bytes: "messages_kept_bytes" => Gauge,
+        /// Times that a subscriber lost messages because it read too slowly.
+        slow_subscribers => Counter,
+        /// Values of all members.
+        values: "view_values" => Gauge,
+        /// 1 while the watchdog finds that the program's runtime is blocked.
+        runtime_stalled: "program_stalled" => Gauge,
+        /// Times that the watchdog found the program's runtime blocked.
+        runtime_stalls: "program_stalls" => Counter,
+        /// Times that the program's runtime ran again after a stall.
+        runtime_recoveries: "program_recoveries" => Counter,
+        /// Runs of the program's own health checks that passed.
+        checks_passed: "program_checks_passed" => Series(&PROGRAM_CHECKS, "passed"),
+        /// Runs of the program's own health checks that failed, panicked or took too long.
+        checks_failed: "program_checks_failed" => Series(&PROGRAM_CHECKS, "failed"),
+        /// Health checks of the program whose last run failed.
+        checks_failing: "program_checks_failing" => Gauge,
+        /// Requests of operators that this member passed on, and that were answered.
+        operator_requests_answered => Series(&OPERATOR_REQUESTS_SENT, "answered"),
+        /// Requests of operators that this member passed on, and that got no answer.
+        operator_requests_unanswered => Series(&OPERATOR_REQUESTS_SENT, "unanswered"),
+        /// Questions for operators that failed at a member that is not reachable. Each also counts as a failed stream.
+        operator_questions_to_lost_members => Counter,
+        /// Requests of operators that came from other members, and were served.
+        operator_requests_served => Series(&OPERATOR_REQUESTS_RECEIVED, "served"),
+        /// Requests of operators that came from other members, and were refused.
+        operator_requests_refused => Series(&OPERATOR_REQUESTS_RECEIVED, "refused"),
+    }
 }
+
+const PROGRAM_CHECKS: LabeledFamily =
+    LabeledFamily::counters("tidings_program_checks", "result", "Runs of the health checks that the program supplies.");
+const OPERATOR_REQUESTS_SENT: LabeledFamily = LabeledFamily::counters(
+    "tidings_operator_requests_sent",
+    "result",
+    "Requests of operators that were passed on to another member.",
+);
+const OPERATOR_REQUESTS_RECEIVED: LabeledFamily = LabeledFamily::counters(
+    "tidings_operator_requests_received",
+    "result",
+    "Requests of operators that came from another member.",
+);
 
 impl DriverStats {
     /// Records how late a timer fired.
@@ -95,43 +109,49 @@ impl DriverStats {
     }
 }
 
-/// The health of this member and of its cluster, as this member sees it.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
-pub struct HealthStats {
-    /// The local health score (Lifeguard, section IV.A): 0 is healthy, 8 is the worst.
-    pub score: u64,
-    /// 1 while the local health score is so bad that this member waits ten seconds before it suspects another. This
-    /// member, its machine or its network is overloaded.
-    pub overloaded: u64,
-    /// The share of this member's recent probes that were answered, in thousandths.
-    pub answered_permille: u64,
-    /// 1 while no other member answers this one.
-    pub cut_off: u64,
-    /// 1 while a network partition is suspected.
-    pub partition_suspected: u64,
-    /// The median of the smoothed round-trip times to the members that were probed, in microseconds; 0 if none was.
-    pub rtt_us_p50: u64,
-    /// The 99th percentile of the smoothed round-trip times to the members that were probed, in microseconds; 0 if none
-    /// was.
-    pub rtt_us_p99: u64,
-    /// The stall figure of this member, in milliseconds: how long it has stalled recently.
-    pub stall_figure_ms: u64,
-    /// How long members with the same settings wait out a silence of this member's machine, in milliseconds.
-    pub allowed_pause_ms: u64,
-    /// Estimated time after which half of all crashes are known to every member, in milliseconds. The estimates are for
-    /// the current settings, members and links. They include `machine_pause` and the usual stall figure, but no pause
-    /// that coincides with a crash.
-    pub estimated_detect_ms_p50: u64,
-    /// Estimated time after which 99 of 100 crashes are known to every member, in milliseconds.
-    pub estimated_detect_ms_p99: u64,
-    /// Estimated time after which every crash is known to every member, in milliseconds. Lost datagrams can add to it.
-    pub estimated_detect_ms_worst: u64,
-    /// Estimated number of datagrams that a member sends in a minute while nothing happens.
-    pub estimated_idle_packets_per_min: u64,
-    /// Estimated number of bytes that a member sends in a second while nothing happens.
-    pub estimated_idle_bytes_per_s: u64,
+counters! {
+    /// The health of this member and of its cluster, as this member sees it.
+    pub struct HealthStats(u64) {
+        /// Local health score (Lifeguard): 0 is healthy, 8 is worst.
+        score: "health_score" => Gauge,
+        /// 1 while the local health score is so bad that this member suspects others later.
+        overloaded => Gauge,
+        /// Share of this member's recent probes that were answered.
+        answered_permille: "probes_answered_permille" => Converted("tidings_probes_answered_ratio", 1e-3),
+        /// 1 while no other member answers this one.
+        cut_off: "isolated" => Gauge,
+        /// Is 1 while so many members are lost that a partition is suspected.
+        partition_suspected => Gauge,
+        /// Median of the smoothed round-trip times to others.
+        rtt_us_p50 => Converted("tidings_link_rtt_median_seconds", 1e-6),
+        /// 99th percentile of the smoothed round-trip times to others.
+        rtt_us_p99 => Converted("tidings_link_rtt_p99_seconds", 1e-6),
+        /// How long this member has stalled recently, as it tells the others.
+        stall_figure_ms => Converted("tidings_stall_figure_seconds", 1e-3),
+        /// How long a silence of this member's machine is waited out.
+        allowed_pause_ms => Converted("tidings_allowed_pause_seconds", 1e-3),
+        /// Estimated time after which half of all crashes are known to every member, in milliseconds. The estimates are
+        /// for the current settings, members and links. They include `machine_pause` and the usual stall figure, but no
+        /// pause that coincides with a crash.
+        estimated_detect_ms_p50 => Series(&ESTIMATED_DETECTION_SECONDS, "0.5"),
+        /// Estimated time after which 99 of 100 crashes are known to every member, in milliseconds.
+        estimated_detect_ms_p99 => Series(&ESTIMATED_DETECTION_SECONDS, "0.99"),
+        /// Estimated time after which every crash is known to every member, in milliseconds. Lost datagrams can add to
+        /// it.
+        estimated_detect_ms_worst => Series(&ESTIMATED_DETECTION_SECONDS, "1"),
+        /// Estimated datagrams per second that a member sends while nothing happens.
+        estimated_idle_packets_per_min => Converted("tidings_estimated_idle_packet_rate", 1.0 / 60.0),
+        /// Estimated bytes per second that a member sends while nothing happens.
+        estimated_idle_bytes_per_s => Converted("tidings_estimated_idle_byte_rate", 1.0),
+    }
 }
+
+const ESTIMATED_DETECTION_SECONDS: LabeledFamily = LabeledFamily::gauges(
+    "tidings_estimated_detection_seconds",
+    "share",
+    "Estimated time within which all members know of this share of crashes, with the usual allowed pause.",
+    1e-3,
+);
 
 impl HealthStats {
     pub(crate) fn of(node: &Node) -> Self {
@@ -163,19 +183,19 @@ impl HealthStats {
     }
 }
 
-/// The program's work in progress, as the member's gate counts it; see
-/// [`Registry::gate`](crate::registry::Registry::gate).
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
-pub struct WorkStats {
-    /// 1 once the member drains.
-    pub draining: u64,
-    /// Calls in progress.
-    pub calls: u64,
-    /// Tasks in progress.
-    pub tasks: u64,
-    /// Calls and tasks that were refused because the member drains.
-    pub refused: u64,
+counters! {
+    /// The program's work in progress, as the member's gate counts it; see
+    /// [`Registry::gate`](crate::registry::Registry::gate).
+    pub struct WorkStats(u64) {
+        /// 1 once this member is draining.
+        draining => Gauge,
+        /// Calls inside the gate.
+        calls: "work_calls" => Gauge,
+        /// Jobs inside the gate.
+        tasks: "work_tasks" => Gauge,
+        /// Calls and jobs refused while draining.
+        refused: "work_refused" => Counter,
+    }
 }
 
 impl WorkStats {
@@ -242,155 +262,22 @@ impl Stats {
 impl MemberStats {
     /// Returns every metric with its name.
     pub fn each(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.node
-            .each()
-            .chain(self.of_socket())
-            .chain(self.of_streams())
-            .chain(self.of_driver_and_view())
-            .chain(self.of_recording())
-            .chain(self.of_work())
-            .chain(self.of_queues())
-            .chain(self.seal.each())
+        self.declared().map(|(counter, value)| (counter.name, value))
     }
 
-    fn of_socket(&self) -> [(&'static str, u64); 18] {
-        let SocketStats { gossip_sent, gossip_received, quic_sent, quic_received, drops } = self.socket;
-        let (datagrams, bytes) = (|traffic: Traffic| traffic.datagrams, |traffic: Traffic| traffic.bytes);
-        [
-            ("socket_gossip_sent_datagrams", datagrams(gossip_sent)),
-            ("socket_gossip_sent_bytes", bytes(gossip_sent)),
-            ("socket_gossip_received_datagrams", datagrams(gossip_received)),
-            ("socket_gossip_received_bytes", bytes(gossip_received)),
-            ("socket_quic_sent_datagrams", datagrams(quic_sent)),
-            ("socket_quic_sent_bytes", bytes(quic_sent)),
-            ("socket_quic_received_datagrams", datagrams(quic_received)),
-            ("socket_quic_received_bytes", bytes(quic_received)),
-            ("socket_drops_gossip_send_full", drops.gossip_send_full),
-            ("socket_drops_gossip_send_refused", drops.gossip_send_refused),
-            ("socket_drops_gossip_send_invalid", drops.gossip_send_invalid),
-            ("socket_drops_quic_send", drops.quic_send),
-            ("socket_drops_quic_queue_full", drops.quic_queue_full),
-            ("socket_drops_quic_too_large", drops.quic_too_large),
-            ("socket_drops_quic_unserved", drops.quic_unserved),
-            ("socket_drops_empty", drops.empty),
-            ("socket_echoed_errors", drops.echoed_errors),
-            ("socket_icmp_errors", drops.icmp_errors),
-        ]
-    }
-
-    fn of_streams(&self) -> [(&'static str, u64); 12] {
-        let streams = &self.streams;
-        [
-            ("stream_outbound_connections", streams.outbound_connections as u64),
-            ("stream_inbound_connections", streams.inbound_connections as u64),
-            ("stream_outbound_requests", streams.asks),
-            ("stream_outbound_requests_failed", streams.asks_failed),
-            ("stream_outbound_requests_repeated", streams.asks_repeated),
-            ("stream_handshakes", streams.handshakes),
-            ("stream_handshakes_failed", streams.handshakes_failed),
-            ("stream_inbound_refused", streams.inbound_refused),
-            ("stream_inbound_failed", streams.inbound_failed),
-            ("stream_connections_evicted", streams.evicted),
-            ("stream_inbound_requests", streams.requests),
-            ("stream_inbound_requests_refused", streams.requests_refused),
-        ]
-    }
-
-    fn of_recording(&self) -> [(&'static str, u64); 3] {
-        let RecordStats { inputs, bytes, ended_early } = self.recording;
-        [("recording_inputs", inputs), ("recording_bytes", bytes), ("recording_ended_early", ended_early)]
-    }
-
-    fn of_work(&self) -> [(&'static str, u64); 4] {
-        let WorkStats { draining, calls, tasks, refused } = self.work;
-        [("draining", draining), ("work_calls", calls), ("work_tasks", tasks), ("work_refused", refused)]
-    }
-
-    fn of_queues(&self) -> [(&'static str, u64); 12] {
-        // The pattern names each field, so that the compiler reports a new field that is missing here.
-        let QueueLengths {
-            rumors,
-            repeats,
-            contacts,
-            orphan_records: limbo,
-            leave_messages: goodbyes,
-            tombstones,
-            members,
-            conversations,
-            status_updates,
-            awaited,
-            suspicions,
-            indirect_probes,
-        } = self.queues;
-        [
-            ("queue_rumors", rumors as u64),
-            ("queue_repeats", repeats as u64),
-            ("queue_contacts", contacts as u64),
-            ("queue_orphan_records", limbo as u64),
-            ("queue_leave_messages", goodbyes as u64),
-            ("queue_tombstones", tombstones as u64),
-            ("queue_members", members as u64),
-            ("queue_requests", conversations as u64),
-            ("queue_status_updates", status_updates as u64),
-            ("queue_probes", awaited as u64),
-            ("queue_suspicions", suspicions as u64),
-            ("queue_indirect_probes", indirect_probes as u64),
-        ]
-    }
-
-    fn of_driver_and_view(&self) -> impl IntoIterator<Item = (&'static str, u64)> + use<> {
-        let (driver, view) = (&self.driver, &self.view);
-        [
-            ("health_score", self.health.score),
-            ("overloaded", self.health.overloaded),
-            ("probes_answered_permille", self.health.answered_permille),
-            ("isolated", self.health.cut_off),
-            ("partition_suspected", self.health.partition_suspected),
-            ("rtt_us_p50", self.health.rtt_us_p50),
-            ("rtt_us_p99", self.health.rtt_us_p99),
-            ("stall_figure_ms", self.health.stall_figure_ms),
-            ("allowed_pause_ms", self.health.allowed_pause_ms),
-            ("estimated_detect_ms_p50", self.health.estimated_detect_ms_p50),
-            ("estimated_detect_ms_p99", self.health.estimated_detect_ms_p99),
-            ("estimated_detect_ms_worst", self.health.estimated_detect_ms_worst),
-            ("estimated_idle_packets_per_min", self.health.estimated_idle_packets_per_min),
-            ("estimated_idle_bytes_per_s", self.health.estimated_idle_bytes_per_s),
-            ("driver_iterations", driver.turns),
-            ("driver_stalls", driver.stalls),
-            ("driver_stall_longest_ms", driver.stall_longest_ms),
-            ("driver_sends_failed", driver.sends_failed),
-            ("driver_sends_rationed", driver.sends_rationed),
-            ("driver_outbound_requests_refused", driver.requests_refused),
-            ("driver_inbound_requests_refused", driver.inbound_refused),
-            ("driver_keyrings_refused", driver.keyrings_refused),
-            ("saved_view_left_out", driver.saved_view_left_out),
-            ("state_unwritten", driver.state_unwritten),
-            ("state_hanging", driver.state_hanging),
-            ("state_entries_lost", driver.state_entries_lost),
-            ("task_panics", driver.task_panics),
-            ("neighbours", driver.neighbours),
-            ("neighbours_connected", driver.neighbours_connected),
-            ("neighbours_refused", driver.neighbours_refused),
-            ("messages_kept_bytes", driver.kept_message_bytes),
-            ("slow_subscribers", driver.slow_subscribers),
-            ("view_values", driver.values),
-            ("program_stalled", driver.runtime_stalled),
-            ("program_stalls", driver.runtime_stalls),
-            ("program_recoveries", driver.runtime_recoveries),
-            ("program_checks_passed", driver.checks_passed),
-            ("program_checks_failed", driver.checks_failed),
-            ("program_checks_failing", driver.checks_failing),
-            ("operator_requests_answered", driver.operator_requests_answered),
-            ("operator_requests_unanswered", driver.operator_requests_unanswered),
-            ("operator_questions_to_lost_members", driver.operator_questions_to_lost_members),
-            ("operator_requests_served", driver.operator_requests_served),
-            ("operator_requests_refused", driver.operator_requests_refused),
-            ("view_members", view.members as u64),
-            ("view_services", view.services as u64),
-            ("view_instances", view.instances as u64),
-            ("view_services_preserved", view.guarded as u64),
-            ("view_mass_drops", view.mass_drops),
-        ]
+    /// Returns every metric with its declaration.
+    pub fn declared(&self) -> impl Iterator<Item = (&'static DeclaredCounter, u64)> {
+        self.health
+            .declared()
+            .chain(self.view.declared())
+            .chain(self.node.declared())
+            .chain(self.socket.declared())
+            .chain(self.seal.declared())
+            .chain(self.streams.declared())
+            .chain(self.driver.declared())
+            .chain(self.recording.declared())
+            .chain(self.work.declared())
+            .chain(self.queues.declared())
     }
 }
 

@@ -1,14 +1,12 @@
 //! Writes all metrics of a member.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::services;
-use super::table::{LIMITS_HIT, MEMBER_COUNTERS};
 use super::text::{MetricFamily, MetricKind, MetricsPage};
+use super::{counters, services};
 use crate::driver::stats::MemberStats;
 use crate::registry::{Registry, Status};
-use tidings_core::collect::CollectTree as _;
+use tidings_core::declared_counter::DeclaredCounter;
 use tidings_core::histogram::{BOUNDS_US, Histogram};
 use tidings_core::membership::{MemberState, join, roster};
 use tidings_core::records::rumors;
@@ -56,8 +54,8 @@ const QUEUE_LIMIT: MetricFamily = MetricFamily::new(
 pub struct AddedSeries<'a> {
     /// Series of `tidings_metrics_left_out`, each with the value of its label.
     pub left_out: &'a [(&'a str, u64)],
-    /// Series of `tidings_limits_hit`, each with the value of its label.
-    pub limits_hit: &'a [(&'a str, u64)],
+    /// Further counters. Some are series of `tidings_limits_hit`.
+    pub counters: &'a [(&'static DeclaredCounter, u64)],
     /// Services that have a series of `service_instances` even without an instance: name, namespace and group.
     pub gone_services: &'a [[Option<&'a str>; 3]],
 }
@@ -73,12 +71,7 @@ pub fn write_member(
     identity(page, registry, cluster);
     members(page, registry);
     services::write(page, registry, added);
-    let figures: BTreeMap<_, _> = stats.each().collect_tree();
-    MEMBER_COUNTERS.iter().for_each(|shown| shown.write(page, &figures));
-    LIMITS_HIT.write(page, &figures);
-    for (limit, count) in added.limits_hit {
-        page.series(&[("limit", limit)], *count as f64);
-    }
+    counters::write(page, stats.declared().chain(added.counters.iter().copied()));
     limits(page);
     super::identity::write(page, registry.seam().identity_state().as_deref());
     write_histogram(page, RTT, &stats.rtts);

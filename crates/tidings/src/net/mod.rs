@@ -14,6 +14,7 @@ pub(crate) mod seeds;
 pub(crate) mod send_rationing;
 pub(crate) mod sent_datagrams;
 pub(crate) mod socket;
+pub(crate) mod socket_stats;
 mod source_address;
 #[cfg(feature = "srv")]
 mod srv;

@@ -20,8 +20,8 @@ use tokio::net::UdpSocket;
 
 pub(crate) use super::bind_error::BindError;
 use super::icmp::{self, DatagramError};
+use super::socket_stats::{SocketCounters, SocketStats};
 use super::source_address::send_from;
-use crate::counter::AtomicCounter;
 use crate::host::descriptors::NotForChildren;
 
 /// Datagrams whose first byte is this or higher are QUIC; all others are gossip. Every QUIC packet of a member has
@@ -56,55 +56,6 @@ const SEND_BUFFER_EMPTIES_AFTER: Duration = Duration::from_millis(1);
 
 /// Limit on ICMP errors that wait for the driver. Further ones are dropped, and the next probe shows the same.
 const ICMP_ERRORS_MAX: usize = 64;
-
-/// Datagrams and the bytes in them (UDP payload, without headers).
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct Traffic {
-    /// How many datagrams.
-    pub datagrams: u64,
-    /// How many bytes of payload.
-    pub bytes: u64,
-}
-
-/// Datagrams that were lost, by cause.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct Drops {
-    /// Gossip not sent because the kernel's send buffer was full.
-    pub gossip_send_full: u64,
-    /// Gossip that could not be sent for now: there is no route, a firewall forbids it, or no process has the port.
-    pub gossip_send_refused: u64,
-    /// Gossip that can never be sent: it is too large, or this socket has no addresses of the receiver's family.
-    pub gossip_send_invalid: u64,
-    /// QUIC datagrams that could not be sent.
-    pub quic_send: u64,
-    /// Received QUIC datagrams that were dropped because [`QUIC_QUEUE_DATAGRAMS_MAX`] were waiting.
-    pub quic_queue_full: u64,
-    /// Received QUIC datagrams that were dropped because they were longer than [`QUIC_DATAGRAM_BYTES_MAX`].
-    pub quic_too_large: u64,
-    /// QUIC datagrams that were received while this process served no streams.
-    pub quic_unserved: u64,
-    /// Received datagrams that were empty.
-    pub empty: u64,
-    /// Errors of earlier sends that the kernel reported at a receive.
-    pub echoed_errors: u64,
-    /// ICMP errors about earlier datagrams.
-    pub icmp_errors: u64,
-}
-
-/// What was sent, received and lost at the port since it was opened.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct SocketStats {
-    /// Gossip handed to the kernel.
-    pub gossip_sent: Traffic,
-    /// Gossip handed to the driver.
-    pub gossip_received: Traffic,
-    /// QUIC handed to the kernel.
-    pub quic_sent: Traffic,
-    /// QUIC handed to the endpoint.
-    pub quic_received: Traffic,
-    /// Datagrams that were lost.
-    pub drops: Drops,
-}
 
 /// The one UDP port of a member.
 ///
@@ -179,7 +130,8 @@ impl Socket {
                 received += 1;
                 match kind {
                     DatagramProtocol::Gossip => {
-                        self.counters.gossip_received.add(1, datagram.len());
+                        self.counters.gossip_received_datagrams.add(1);
+                        self.counters.gossip_received_bytes.add(datagram.len() as u64);
                         let from = canonical(meta.addr);
                         let asked = meta.dst_ip.filter(|_| self.local.ip().is_unspecified());
                         *lock(&self.question) = asked.map(|asked| Question { from, asked });
@@ -236,7 +188,8 @@ impl Socket {
         }
         match self.send_gossip(to, bytes) {
             Ok(()) => {
-                self.counters.gossip_sent.add(1, bytes.len());
+                self.counters.gossip_sent_datagrams.add(1);
+                self.counters.gossip_sent_bytes.add(bytes.len() as u64);
                 Ok(())
             }
             Err(error) => match send_error_kind(&error) {
@@ -286,7 +239,7 @@ impl Socket {
 
     /// Returns the counters since the port was opened.
     pub(crate) fn stats(&self) -> SocketStats {
-        self.counters.snapshot()
+        self.counters.read()
     }
 
     /// Returns the socket for a QUIC endpoint. Only one may exist at a time: a second would take packets from the
@@ -359,7 +312,8 @@ impl Socket {
         } else if queue.packets.len() >= QUIC_QUEUE_DATAGRAMS_MAX {
             self.counters.quic_queue_full.add(1);
         } else {
-            self.counters.quic_received.add(1, datagram.len());
+            self.counters.quic_received_datagrams.add(1);
+            self.counters.quic_received_bytes.add(datagram.len() as u64);
             let meta = RecvMeta { len: datagram.len(), stride: datagram.len(), ..*meta };
             queue.packets.push_back(Packet { meta, bytes: datagram.into() });
         }
@@ -410,7 +364,10 @@ impl AsyncUdpSocket for QuicSocket {
         let size = transmit.segment_size.unwrap_or(transmit.contents.len()).max(1);
         let datagrams = transmit.contents.len().div_ceil(size) as u64;
         match io.try_io(Interest::WRITABLE, || retry_after_echo(|| state.try_send((&**io).into(), transmit))) {
-            Ok(()) => counters.quic_sent.add(datagrams, transmit.contents.len()),
+            Ok(()) => {
+                counters.quic_sent_datagrams.add(datagrams);
+                counters.quic_sent_bytes.add(transmit.contents.len() as u64);
+            }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                 self.socket.is_send_buffer_full.store(true, Ordering::Relaxed);
                 return Err(error);
@@ -601,64 +558,6 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-#[derive(Default, Debug)]
-struct TrafficCounter {
-    datagrams: AtomicCounter,
-    bytes: AtomicCounter,
-}
-
-impl TrafficCounter {
-    fn add(&self, datagrams: u64, bytes: usize) {
-        self.datagrams.add(datagrams);
-        self.bytes.add(bytes as u64);
-    }
-
-    fn read(&self) -> Traffic {
-        Traffic { datagrams: self.datagrams.read(), bytes: self.bytes.read() }
-    }
-}
-
-#[derive(Default, Debug)]
-struct SocketCounters {
-    gossip_sent: TrafficCounter,
-    gossip_received: TrafficCounter,
-    quic_sent: TrafficCounter,
-    quic_received: TrafficCounter,
-    gossip_send_full: AtomicCounter,
-    gossip_send_refused: AtomicCounter,
-    gossip_send_invalid: AtomicCounter,
-    quic_send: AtomicCounter,
-    quic_queue_full: AtomicCounter,
-    quic_too_large: AtomicCounter,
-    quic_unserved: AtomicCounter,
-    empty: AtomicCounter,
-    echoed_errors: AtomicCounter,
-    icmp_errors: AtomicCounter,
-}
-
-impl SocketCounters {
-    fn snapshot(&self) -> SocketStats {
-        SocketStats {
-            gossip_sent: self.gossip_sent.read(),
-            gossip_received: self.gossip_received.read(),
-            quic_sent: self.quic_sent.read(),
-            quic_received: self.quic_received.read(),
-            drops: Drops {
-                gossip_send_full: self.gossip_send_full.read(),
-                gossip_send_refused: self.gossip_send_refused.read(),
-                gossip_send_invalid: self.gossip_send_invalid.read(),
-                quic_send: self.quic_send.read(),
-                quic_queue_full: self.quic_queue_full.read(),
-                quic_too_large: self.quic_too_large.read(),
-                quic_unserved: self.quic_unserved.read(),
-                empty: self.empty.read(),
-                echoed_errors: self.echoed_errors.read(),
-                icmp_errors: self.icmp_errors.read(),
-            },
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -721,8 +620,8 @@ mod tests {
         let (a, b) = (Socket::bind(loopback()).unwrap(), Socket::bind(loopback()).unwrap());
         a.send(b.local_addr(), &[1, 2, 3]).unwrap();
         assert_eq!(take(&b, 1).await, [(a.local_addr(), vec![1, 2, 3])]);
-        assert_eq!(a.stats().gossip_sent, Traffic { datagrams: 1, bytes: 3 });
-        assert_eq!(b.stats().gossip_received, Traffic { datagrams: 1, bytes: 3 });
+        assert_eq!((a.stats().gossip_sent_datagrams, a.stats().gossip_sent_bytes), (1, 3));
+        assert_eq!((b.stats().gossip_received_datagrams, b.stats().gossip_received_bytes), (1, 3));
     }
 
     #[tokio::test]
@@ -746,7 +645,7 @@ mod tests {
         }
         let gossip = take(&b, 3).await;
         assert_eq!(gossip, [(a.local_addr(), vec![1; 8]), (a.local_addr(), vec![2; 8])]);
-        assert_eq!(b.stats().quic_received, Traffic { datagrams: 1, bytes: 8 });
+        assert_eq!((b.stats().quic_received_datagrams, b.stats().quic_received_bytes), (1, 8));
     }
 
     #[tokio::test]
@@ -754,18 +653,18 @@ mod tests {
         let (a, b) = (Socket::bind(loopback()).unwrap(), Socket::bind(loopback()).unwrap());
         a.send(b.local_addr(), &[0x40]).unwrap();
         take(&b, 1).await;
-        assert_eq!(b.stats().drops.quic_unserved, 1);
+        assert_eq!(b.stats().quic_unserved, 1);
 
         let served = b.quic_socket();
         a.send(b.local_addr(), &[0x40; QUIC_DATAGRAM_BYTES_MAX as usize + 1]).unwrap();
         take(&b, 1).await;
-        assert_eq!(b.stats().drops.quic_too_large, 1);
+        assert_eq!(b.stats().quic_too_large, 1);
         for _ in 0..QUIC_QUEUE_DATAGRAMS_MAX + 3 {
             a.send(b.local_addr(), &[0x40]).unwrap();
             take(&b, 1).await;
         }
-        assert_eq!(b.stats().drops.quic_queue_full, 3);
-        assert_eq!(b.stats().quic_received.datagrams, QUIC_QUEUE_DATAGRAMS_MAX as u64);
+        assert_eq!(b.stats().quic_queue_full, 3);
+        assert_eq!(b.stats().quic_received_datagrams, QUIC_QUEUE_DATAGRAMS_MAX as u64);
         drop(served);
         assert_eq!(lock(&b.quic).packets.capacity(), 0);
     }
@@ -775,7 +674,7 @@ mod tests {
         let (a, b) = (Socket::bind(loopback()).unwrap(), Socket::bind(loopback()).unwrap());
         a.send(b.local_addr(), &[]).unwrap();
         assert!(take(&b, 1).await.is_empty());
-        assert_eq!(b.stats().drops.empty, 1);
+        assert_eq!(b.stats().empty, 1);
     }
 
     #[tokio::test]
@@ -800,7 +699,7 @@ mod tests {
             a.send(gone, &[1]).unwrap();
         }
         a.send("[::1]:9".parse().unwrap(), &[1]).unwrap_err();
-        assert_eq!(a.stats().drops.gossip_send_invalid, 1);
+        assert_eq!(a.stats().gossip_send_invalid, 1);
     }
 
     #[cfg(target_os = "linux")]

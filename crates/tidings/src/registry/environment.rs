@@ -141,7 +141,6 @@ impl Variables<'_> {
         let cluster = self.name("TIDINGS_CLUSTER", "cluster name")?.unwrap_or_else(|| DEFAULT_CLUSTER.to_owned());
         let name = self.name("TIDINGS_NAME", "member name")?.unwrap_or_else(unique_name);
         let mut builder = Builder::new(&cluster, &name).watchdog(true);
-        builder.protocol = self.protocol()?;
         builder.chooses_bind = true;
         let options = self.options()?;
         builder = match options.join.is_empty() && options.bind.is_none() {
@@ -164,6 +163,7 @@ impl Variables<'_> {
         let record_max_bytes = record.as_ref().map(|_| self.parsed("TIDINGS_RECORD_MAX_BYTES", "a number"));
         let operators: Option<String> = self.parsed("TIDINGS_IDENTITY_OPERATORS", "a list of patterns")?;
         Ok(MemberOptions {
+            protocol: self.protocol()?,
             bind: self.read("TIDINGS_BIND", |text| parse_socket_addr(text, Some(DEFAULT_GOSSIP.port())))?,
             advertise: self.read("TIDINGS_ADVERTISE", str::parse)?,
             join: self.read("TIDINGS_JOIN", Target::split_list)?.unwrap_or_default(),
@@ -198,7 +198,7 @@ impl Variables<'_> {
         Ok(all.ok().or(stated))
     }
 
-    fn protocol(&self) -> Result<ProtocolChoice, EnvError> {
+    fn protocol(&self) -> Result<ProtocolLayer, EnvError> {
         let profile = self.read("TIDINGS_PROFILE", str::parse)?;
         let detect_within = self.read("TIDINGS_DETECT_WITHIN", parse_span)?;
         let parse = |text: &str| tidings_core::settings::old_names::parse(&split_list(text).collect::<Vec<_>>());
@@ -206,9 +206,9 @@ impl Variables<'_> {
         explicit.warnings.iter().for_each(|warning| tracing::warn!(target: NODE_LOG, "{warning}"));
         let variable = if explicit.values.is_empty() { "TIDINGS_DETECT_WITHIN" } else { "TIDINGS_TUNING" };
         let single = explicit.values.iter().map(|(setting, value)| (setting.name, *value)).collect_tree();
-        let choice = ProtocolChoice::from_environment(ProtocolLayer { profile, detect_within, single });
-        choice.resolve().map_err(|error| refused(variable, error))?;
-        Ok(choice)
+        let layer = ProtocolLayer { profile, detect_within, single };
+        ProtocolChoice::from_environment(layer.clone()).resolve().map_err(|error| refused(variable, error))?;
+        Ok(layer)
     }
 
     fn keys(&self) -> Result<Vec<ClusterKey>, EnvError> {
@@ -369,7 +369,10 @@ mod tests {
             _ => None,
         };
         let (found, wan) = (
-            Variables(&value).protocol().expect("they are right").resolve().expect("they fit").detector,
+            ProtocolChoice::from_environment(Variables(&value).protocol().expect("they are right"))
+                .resolve()
+                .expect("they fit")
+                .detector,
             Profile::Wan.tuning().detector,
         );
         assert_eq!((found.probe_interval.as_millis(), found.indirect_probes), (700, 4));

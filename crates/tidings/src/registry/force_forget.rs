@@ -1,6 +1,6 @@
 //! Removes a member when no other one is left to confirm that it is gone.
 
-use super::{ForgetError, Registry};
+use super::{MemberChangeError, Registry};
 use crate::driver::DriverCommand;
 use tidings_core::identity::IdentityRight;
 use tidings_core::membership::NodeId;
@@ -13,25 +13,25 @@ impl Registry {
     /// a new generation when it can reach the others again.
     ///
     /// # Errors
-    /// See [`ForgetError`]; the member stays as it was.
-    pub async fn forget(&self, id: NodeId) -> Result<(), ForgetError> {
+    /// See [`MemberChangeError`]; the member stays as it was.
+    pub async fn forget(&self, id: NodeId) -> Result<(), MemberChangeError> {
         self.check_may_forget()?;
         let result = self.driver().request(|done| DriverCommand::Forget(id, done)).await;
-        result.map_err(ForgetError::Stopped)?.map_err(ForgetError::Refused)
+        result.map_err(MemberChangeError::Stopped)?.map_err(MemberChangeError::Refused)
     }
 
     /// Like [`forget`](Self::forget), but asks no other member, and also works while this one is cut off. It is meant
     /// for the last member of a cluster. Other members accept it only if they cannot reach the removed one either.
     ///
     /// # Errors
-    /// See [`ForgetError`]. A member that answers this one is not removed.
-    pub async fn force_forget(&self, id: NodeId) -> Result<(), ForgetError> {
+    /// See [`MemberChangeError`]. A member that answers this one is not removed.
+    pub async fn force_forget(&self, id: NodeId) -> Result<(), MemberChangeError> {
         self.check_may_forget()?;
         let result = self.driver().request(|done| DriverCommand::ForceForget(id, done)).await;
-        result.map_err(ForgetError::Stopped)?.map_err(ForgetError::Refused)
+        result.map_err(MemberChangeError::Stopped)?.map_err(MemberChangeError::Refused)
     }
 
-    fn check_may_forget(&self) -> Result<(), ForgetError> {
-        self.seam().check_own_right(IdentityRight::Change).map_err(|why| ForgetError::Refused(why.into()))
+    fn check_may_forget(&self) -> Result<(), MemberChangeError> {
+        self.seam().check_own_right(IdentityRight::Change).map_err(|why| MemberChangeError::Refused(why.into()))
     }
 }

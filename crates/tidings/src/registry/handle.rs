@@ -16,7 +16,6 @@ use crate::driver::{DriverCommand, DriverHandle, WeakDriverHandle};
 use crate::select::ServiceClient;
 use crate::select::run::Clients;
 use crate::store::saved_view::SavedView;
-use tidings_core::effect::InputError;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::Agreement;
 use tidings_core::records::{Instance, InstanceError};
@@ -507,21 +506,6 @@ impl WeakRegistry {
         self.driver.upgrade().map(Registry::new)
     }
 }
-
-/// Why a member was not forgotten.
-#[derive(Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum ForgetError {
-    /// The member is alive or is gone already, or too few other members could check whether it is alive; see
-    /// [`ForgetRefusal`](tidings_core::effect::ForgetRefusal). Or this member's identity lacks the right `change`.
-    #[error(transparent)]
-    Refused(InputError),
-    /// This member stopped.
-    #[error(transparent)]
-    Stopped(StopReason),
-}
-
-tidings_core::debug_as_message!(ForgetError);
 
 #[cfg(test)]
 mod tests {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::protocol::{ProtocolChoice, ProtocolLayer};
 use super::{ALONE_AFTER, Builder, JOIN_WAIT, JoinPolicy};
 use crate::identity::IdentityMode;
 use crate::net::advertise::Advertise;
@@ -35,6 +36,7 @@ pub struct MemberOptions {
     pub remote_changes: Option<bool>,
     pub record: Option<PathBuf>,
     pub record_max_bytes: Option<u64>,
+    pub protocol: ProtocolLayer,
 }
 
 /// A [`JoinPolicy`] without its time.
@@ -50,8 +52,9 @@ pub enum JoinPolicyKind {
 
 impl MemberOptions {
     /// Gives these settings to a builder.
-    pub fn apply(self, builder: Builder) -> Builder {
+    pub fn apply(self, mut builder: Builder) -> Builder {
         let join_policy = self.whole_join_policy();
+        builder.protocol = ProtocolChoice::from_environment(self.protocol);
         let bytes_max = self.record_max_bytes.unwrap_or(RECORDING_BYTES_MAX);
         builder
             .join(self.join)

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{Builder, Profile};
 use tidings_core::node::Tuning;
+use tidings_core::settings::estimate::Estimate;
 use tidings_core::settings::{self, SETTINGS, SettingError, SettingValue};
 
 /// The protocol settings. They are those of the agent, and the order of the calls does not matter: single settings win
@@ -90,6 +91,12 @@ impl Builder {
         self
     }
 
+    /// How the member will work with its protocol settings, or why it cannot start with them.
+    #[doc(hidden)]
+    pub fn estimate(&self) -> Result<Estimate, SettingError> {
+        Ok(Estimate::of(&self.protocol.resolve()?, &self.protocol.profile().conditions()))
+    }
+
     fn set(mut self, name: &'static str, value: SettingValue) -> Self {
         self.protocol.program.single.insert(name, value);
         self
@@ -106,15 +113,22 @@ pub(super) struct ProtocolChoice {
 
 /// The protocol settings from one source.
 #[derive(Clone, Default, Debug)]
-pub(super) struct ProtocolLayer {
-    pub(super) profile: Option<Profile>,
-    pub(super) detect_within: Option<Duration>,
-    pub(super) single: BTreeMap<&'static str, SettingValue>,
+pub struct ProtocolLayer {
+    /// The kind of network.
+    pub profile: Option<Profile>,
+    /// How soon every member must know of a crash.
+    pub detect_within: Option<Duration>,
+    /// Single settings, by their names.
+    pub single: BTreeMap<&'static str, SettingValue>,
 }
 
 impl ProtocolChoice {
     pub(super) fn from_environment(environment: ProtocolLayer) -> Self {
         Self { environment, ..Self::default() }
+    }
+
+    fn profile(&self) -> Profile {
+        self.program.profile.or(self.environment.profile).unwrap_or_default()
     }
 
     /// The settings that follow from the choice, or the error of [`Profile::settings`].
@@ -126,8 +140,7 @@ impl ProtocolChoice {
             of(program).or(of_whole).or(of(environment))
         };
         let single: Vec<_> = SETTINGS.iter().filter_map(|setting| Some((setting, value(setting)?))).collect();
-        let profile = program.profile.or(environment.profile).unwrap_or_default();
-        let resolved = profile.settings(program.detect_within.or(environment.detect_within), &single)?;
+        let resolved = self.profile().settings(program.detect_within.or(environment.detect_within), &single)?;
         // A `Tuning` also has fields that are no settings.
         let mut tuning = whole.clone().unwrap_or_default();
         SETTINGS.iter().try_for_each(|setting| setting.set(&mut tuning, setting.value(&resolved)))?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::driver::DriverStartError;
 use crate::driver::join_diagnosis::JoinDiagnosis;
 use crate::net::target::Target;
-use crate::trust::keys::KeyringError;
+use crate::trust::rotate::KeysError;
 use tidings_core::effect::Warning;
 use tidings_core::records::InstanceError;
 use tidings_core::view::StopReason;
@@ -38,7 +38,7 @@ pub enum StartError {
     Tuning(Box<dyn Error + Send + Sync>),
     /// The cluster keys cannot form a keyring.
     #[error(transparent)]
-    Keys(#[from] KeyringError),
+    Keys(#[from] KeysError),
     /// There are more join targets than [`JOIN_MAX`](super::JOIN_MAX).
     #[error("{count} join targets, the limit is {limit}")]
     TooManyToJoin {

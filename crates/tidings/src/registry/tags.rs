@@ -40,8 +40,8 @@ impl Registry {
     /// Adds a tag or replaces its value. See [`change_tags`](Self::change_tags).
     ///
     /// # Errors
-    /// See [`ChangeTagsError`].
-    pub async fn set_tag(&self, key: &str, value: &str) -> Result<MemberTags, ChangeTagsError> {
+    /// See [`MemberChangeError`].
+    pub async fn set_tag(&self, key: &str, value: &str) -> Result<MemberTags, MemberChangeError> {
         self.change_tags(MemberTags::new([(key, value)])?, Vec::new()).await
     }
 
@@ -51,39 +51,40 @@ impl Registry {
     /// [`Builder::tags`].
     ///
     /// # Errors
-    /// See [`ChangeTagsError`].
-    pub async fn change_tags(&self, set: MemberTags, remove: Vec<String>) -> Result<MemberTags, ChangeTagsError> {
+    /// See [`MemberChangeError`].
+    pub async fn change_tags(&self, set: MemberTags, remove: Vec<String>) -> Result<MemberTags, MemberChangeError> {
         self.edit_tags(TagEdit::Change { set, remove }).await
     }
 
-    async fn edit_tags(&self, edit: TagEdit) -> Result<MemberTags, ChangeTagsError> {
-        self.driver().request(|done| DriverCommand::Tags(edit, done)).await.map_err(ChangeTagsError::Stopped)?
+    async fn edit_tags(&self, edit: TagEdit) -> Result<MemberTags, MemberChangeError> {
+        self.driver().request(|done| DriverCommand::Tags(edit, done)).await.map_err(MemberChangeError::Stopped)?
     }
 }
 
 impl AgentSeam<'_> {
     /// Replaces all tags of this member.
-    pub async fn set_tags(self, tags: MemberTags) -> Result<(), ChangeTagsError> {
+    pub async fn set_tags(self, tags: MemberTags) -> Result<(), MemberChangeError> {
         self.edit_tags(TagEdit::Replace(tags)).await.map(drop)
     }
 }
 
-/// Why the tags of a member did not change.
+/// Why the tags of this member did not change, or another member was not forgotten.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum ChangeTagsError {
+pub enum MemberChangeError {
     /// A tag breaks a rule, or all tags together would be too long.
     #[error(transparent)]
     Invalid(#[from] TagError),
-    /// The member changes its records too often, or is leaving.
+    /// This member changes its records too often, is leaving, or lacks the right. Or the other member
+    /// [cannot be forgotten](super::ForgetRefusal).
     #[error(transparent)]
     Refused(InputError),
-    /// The member has stopped.
+    /// This member has stopped.
     #[error(transparent)]
     Stopped(StopReason),
 }
 
-tidings_core::debug_as_message!(ChangeTagsError);
+tidings_core::debug_as_message!(MemberChangeError);
 
 /// A change of the tags. The driver applies it, so that concurrent changes do not undo each other.
 #[derive(Debug)]
@@ -134,10 +135,10 @@ mod tests {
         let a = member("a", &[]).await;
         soon(async { tokio::try_join!(a.set_tag("x", "1"), a.set_tag("y", "2")) }).await.unwrap();
         let error = soon(a.set_tag("z", &"x".repeat(MemberTags::BYTES_MAX - 2))).await.unwrap_err();
-        assert_eq!(error, ChangeTagsError::Invalid(TagError::TooLong { bytes: 308, limit: 300 }));
+        assert_eq!(error, MemberChangeError::Invalid(TagError::TooLong { bytes: 308, limit: 300 }));
         assert_eq!(a.tags().to_string(), "x=1,y=2");
         soon(a.leave()).await.unwrap();
-        assert_eq!(soon(a.set_tag("x", "y")).await, Err(ChangeTagsError::Stopped(StopReason::Left)));
+        assert_eq!(soon(a.set_tag("x", "y")).await, Err(MemberChangeError::Stopped(StopReason::Left)));
     }
 
     #[tokio::test]

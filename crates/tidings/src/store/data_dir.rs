@@ -106,24 +106,11 @@ impl DataDir {
     /// `fresh` is the id to use if none is saved; `now` is the time in unix seconds.
     ///
     /// # Errors
-    /// See [`DataDirError`].
-    pub fn open(path: &Path, fresh: NodeId, now: u64) -> Result<(Self, SavedStart), DataDirError> {
-        Self::open_in(None, path, fresh, now)
-    }
-
-    /// Like [`open`](Self::open), but refuses the directory of another cluster before anything in it changes.
-    pub(crate) fn open_in(
-        cluster: Option<&str>,
-        path: &Path,
-        fresh: NodeId,
-        now: u64,
-    ) -> Result<(Self, SavedStart), DataDirError> {
+    /// See [`DataDirError`]. The directory of another cluster is refused before anything in it changes.
+    pub fn open(cluster: &str, path: &Path, fresh: NodeId, now: u64) -> Result<(Self, SavedStart), DataDirError> {
         make_private(path).map_err(io_error("make the directory", path))?;
         let lock = lock(path)?;
-        let unsaved_cluster = match cluster {
-            Some(name) if !saved_cluster::check(path, name)? => Some(name.to_owned()),
-            _ => None,
-        };
+        let unsaved_cluster = (!saved_cluster::check(path, cluster)?).then(|| cluster.to_owned());
         super::json_files::convert(path, now)?;
         let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster };
         let (mut before, mut address, mut peers) = (None, SavedAddress::default(), Vec::new());
@@ -272,7 +259,7 @@ mod tests {
     }
 
     fn open(dir: &tempfile::TempDir, fresh: NodeId, now: u64) -> (DataDir, SavedStart) {
-        DataDir::open(dir.path(), fresh, now).expect("the directory can be used")
+        DataDir::open("demo", dir.path(), fresh, now).expect("the directory can be used")
     }
 
     fn address(port: u16) -> SocketAddr {
@@ -334,7 +321,7 @@ mod tests {
     fn a_directory_in_use_is_refused_until_it_is_closed() {
         let dir = temporary();
         let (mut first, _) = open(&dir, FRESH, NOW);
-        assert!(matches!(DataDir::open(dir.path(), OTHER, NOW), Err(DataDirError::InUse { .. })));
+        assert!(matches!(DataDir::open("demo", dir.path(), OTHER, NOW), Err(DataDirError::InUse { .. })));
         let _copy_in_a_child_process = first.lock.as_ref().unwrap().0.try_clone().unwrap();
         first.close();
         assert_eq!(open(&dir, OTHER, NOW).1.id, FRESH);
@@ -364,7 +351,7 @@ mod tests {
         let dir = temporary();
         let file = dir.path().join("file");
         fs::write(&file, "").unwrap();
-        let error = DataDir::open(&file.join("below"), FRESH, NOW).unwrap_err();
+        let error = DataDir::open("demo", &file.join("below"), FRESH, NOW).unwrap_err();
         assert!(error.to_string().contains("below"), "{error}");
     }
 
@@ -382,7 +369,10 @@ mod tests {
         assert_eq!((start.id, start.peers.len()), (FRESH, 2));
         assert!(matches!(data.save(FRESH, NOW, SavedAddress::default(), &[]), Err(DataDirError::Io { .. })));
         assert_eq!(fs::read(&path).unwrap(), before);
-        assert!(matches!(DataDir::open(dir.path(), OTHER, NOW), Err(DataDirError::InUse { .. })), "it is locked");
+        assert!(
+            matches!(DataDir::open("demo", dir.path(), OTHER, NOW), Err(DataDirError::InUse { .. })),
+            "it is locked"
+        );
     }
 
     #[cfg(unix)]
@@ -392,13 +382,13 @@ mod tests {
         let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
         let above = temporary();
         let path = above.path().join("data");
-        drop(DataDir::open(&path, FRESH, NOW).unwrap());
+        drop(DataDir::open("demo", &path, FRESH, NOW).unwrap());
         assert_eq!(mode(&path), 0o700);
         let files = [LOCK, MEMBER.name].map(|name| path.join(name));
         for file in &files {
             fs::set_permissions(file, fs::Permissions::from_mode(0o644)).unwrap();
         }
-        drop(DataDir::open(&path, FRESH, NOW).unwrap());
+        drop(DataDir::open("demo", &path, FRESH, NOW).unwrap());
         assert_eq!(files.map(|file| mode(&file)), [0o600; 2]);
     }
 

@@ -302,13 +302,13 @@ mod tests {
     }
 
     fn id(dir: &TempDir) -> Result<NodeId, DataDirError> {
-        DataDir::open(dir.path(), FRESH, NOW).map(|(_, start)| start.id)
+        DataDir::open("demo", dir.path(), FRESH, NOW).map(|(_, start)| start.id)
     }
 
     #[test]
     fn the_member_keeps_its_id_and_peers_and_the_old_files_stay_as_they_are() {
         let dir = released();
-        let (_open, start) = DataDir::open(dir.path(), FRESH, 0).unwrap();
+        let (_open, start) = DataDir::open("demo", dir.path(), FRESH, 0).unwrap();
         assert_eq!((start.id, start.epoch, start.peers.len()), (ID, 1_798_206_689, 1));
         assert_eq!(FILES.map(|file| read(&dir, file.name)), FILES.map(|file| read(&released(), file.name)));
     }

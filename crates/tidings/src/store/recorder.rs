@@ -58,15 +58,16 @@ pub enum RecordError {
     Begin(#[from] WireError),
 }
 
-/// Counters of a recording.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct RecordStats {
-    /// Recorded inputs.
-    pub inputs: u64,
-    /// Recorded bytes.
-    pub bytes: u64,
-    /// Recordings that ended before the member stopped: 0 or 1.
-    pub ended_early: u64,
+tidings_core::counters! {
+    /// Counters of a recording.
+    pub struct RecordStats(u64) {
+        /// Inputs that were recorded.
+        inputs: "recording_inputs" => Counter,
+        /// Bytes that were recorded.
+        bytes: "recording_bytes" => Counter,
+        /// 1 if the recording ended before the member.
+        ended_early: "recording_ended_early" => Gauge,
+    }
 }
 
 /// A recording in progress.

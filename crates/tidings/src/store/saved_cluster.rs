@@ -27,11 +27,7 @@ pub fn check(dir: &Path, cluster: &str) -> Result<bool, DataDirError> {
     if saved.is_empty() || saved == cluster.trim() {
         return Ok(!saved.is_empty());
     }
-    let why = format!(
-        "it belongs to the cluster {saved:?}, but this member is in {cluster:?}. Nothing was changed. Correct \
-         --cluster, or give --data-dir an empty directory. Only if you are renaming that cluster, delete {path:?}"
-    );
-    Err(io_error("use the data directory", dir)(io::Error::other(why)))
+    Err(DataDirError::OtherCluster { path, saved: saved.to_owned(), wanted: cluster.to_owned() })
 }
 
 /// Gives a directory its name. The caller must have locked it.

@@ -145,7 +145,7 @@ mod tests {
     }
 
     fn open(dir: &tempfile::TempDir) -> DataDir {
-        DataDir::open(dir.path(), NodeId(7), NOW).unwrap().0
+        DataDir::open("demo", dir.path(), NodeId(7), NOW).unwrap().0
     }
 
     fn kept() -> (tempfile::TempDir, DataDir) {

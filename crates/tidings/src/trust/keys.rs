@@ -10,6 +10,8 @@ use ring::{digest, hkdf};
 use xxhash_rust::xxh3::xxh3_64;
 use zeroize::Zeroizing;
 
+use super::rotate::KeysError;
+
 /// The cluster key of members that are started without one.
 ///
 /// It is public and protects nothing: every process that reaches the port of such a member can become a member. That is
@@ -199,8 +201,8 @@ impl Keyring {
     /// Makes a ring that contains only `key`. The ring seals with this key.
     ///
     /// # Errors
-    /// [`KeyringError::Public`]: the key is the development key.
-    pub fn new(key: ClusterKey) -> Result<Self, KeyringError> {
+    /// [`KeysError::Public`]: the key is the development key.
+    pub fn new(key: ClusterKey) -> Result<Self, KeysError> {
         check_secret(&key)?;
         Ok(Self { in_use: key.id, keys: vec![key], revision: 0 })
     }
@@ -208,15 +210,15 @@ impl Keyring {
     /// Restores a ring that was saved, or received from another member. `in_use` is the id of the key in use.
     ///
     /// # Errors
-    /// See [`KeyringError`]. [`KeyringError::Unknown`] means that there are no keys, or that `in_use` is not one of
+    /// See [`KeysError`]. [`KeysError::Unknown`] means that there are no keys, or that `in_use` is not one of
     /// them.
     pub fn restore(
         keys: impl IntoIterator<Item = ClusterKey>,
         in_use: KeyId,
         revision: u64,
-    ) -> Result<Self, KeyringError> {
+    ) -> Result<Self, KeysError> {
         let mut keys = keys.into_iter();
-        let mut ring = Self::new(keys.next().ok_or(KeyringError::Unknown { id: in_use })?)?;
+        let mut ring = Self::new(keys.next().ok_or(KeysError::Unknown { id: in_use })?)?;
         for key in keys {
             ring.add(key)?;
         }
@@ -228,14 +230,14 @@ impl Keyring {
     /// Adds a key to the ring, so that datagrams sealed with it are accepted. Does nothing if the ring already has it.
     ///
     /// # Errors
-    /// [`KeyringError::SameId`], [`KeyringError::TooMany`], [`KeyringError::Public`]; then nothing has changed.
-    pub fn add(&mut self, key: ClusterKey) -> Result<(), KeyringError> {
+    /// [`KeysError::SameId`], [`KeysError::TooMany`], [`KeysError::Public`]; then nothing has changed.
+    pub fn add(&mut self, key: ClusterKey) -> Result<(), KeysError> {
         check_secret(&key)?;
         if let Some(held) = self.find(key.id) {
-            return if held == &key { Ok(()) } else { Err(KeyringError::SameId { id: key.id }) };
+            return if held == &key { Ok(()) } else { Err(KeysError::SameId { id: key.id }) };
         }
         if self.keys.len() >= KEYS_MAX {
-            return Err(KeyringError::TooMany { limit: KEYS_MAX });
+            return Err(KeysError::TooMany { limit: KEYS_MAX });
         }
         self.keys.push(key);
         Ok(())
@@ -244,10 +246,10 @@ impl Keyring {
     /// Seals datagrams with this key from now on.
     ///
     /// # Errors
-    /// [`KeyringError::Unknown`]; then nothing has changed.
-    pub fn use_key(&mut self, id: KeyId) -> Result<(), KeyringError> {
+    /// [`KeysError::Unknown`]; then nothing has changed.
+    pub fn use_key(&mut self, id: KeyId) -> Result<(), KeysError> {
         if self.find(id).is_none() {
-            return Err(KeyringError::Unknown { id });
+            return Err(KeysError::Unknown { id });
         }
         self.in_use = id;
         Ok(())
@@ -256,13 +258,13 @@ impl Keyring {
     /// Removes a key, so that it is no longer accepted.
     ///
     /// # Errors
-    /// [`KeyringError::Unknown`], [`KeyringError::InUse`]; then nothing has changed.
-    pub fn remove(&mut self, id: KeyId) -> Result<(), KeyringError> {
+    /// [`KeysError::Unknown`], [`KeysError::InUse`]; then nothing has changed.
+    pub fn remove(&mut self, id: KeyId) -> Result<(), KeysError> {
         if self.find(id).is_none() {
-            return Err(KeyringError::Unknown { id });
+            return Err(KeysError::Unknown { id });
         }
         if self.in_use == id {
-            return Err(KeyringError::InUse { id });
+            return Err(KeysError::InUse { id });
         }
         self.keys.retain(|key| key.id != id);
         Ok(())
@@ -323,44 +325,9 @@ impl Keyring {
     }
 }
 
-fn check_secret(key: &ClusterKey) -> Result<(), KeyringError> {
-    if key.secret() == &DEVELOPMENT_KEY { Err(KeyringError::Public) } else { Ok(()) }
+fn check_secret(key: &ClusterKey) -> Result<(), KeysError> {
+    if key.secret() == &DEVELOPMENT_KEY { Err(KeysError::Public) } else { Ok(()) }
 }
-
-/// Why a ring was not made or changed.
-#[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum KeyringError {
-    /// The ring has no key with this id.
-    #[error("there is no key {id} in the ring")]
-    Unknown {
-        /// The id.
-        id: KeyId,
-    },
-    /// The key is in use.
-    #[error("key {id} is in use; use another before removing it")]
-    InUse {
-        /// The id.
-        id: KeyId,
-    },
-    /// A different key in the ring has the same id.
-    #[error("another key with the id {id} is in the ring; generate a key again")]
-    SameId {
-        /// The id.
-        id: KeyId,
-    },
-    /// The ring is full.
-    #[error("a ring holds {limit} keys at most; remove one")]
-    TooMany {
-        /// The limit.
-        limit: usize,
-    },
-    /// The key is the development key, which is public.
-    #[error("the development key is public and protects nothing; generate a key")]
-    Public,
-}
-
-tidings_core::debug_as_message!(KeyringError);
 
 #[cfg(test)]
 mod tests {
@@ -408,8 +375,8 @@ mod tests {
     fn a_ring_always_has_a_key_in_use() {
         let mut ring = Keyring::new(key(1)).unwrap();
         let (old, new) = (key(1).id(), key(2).id());
-        assert_eq!(ring.remove(old), Err(KeyringError::InUse { id: old }));
-        assert_eq!(ring.use_key(new), Err(KeyringError::Unknown { id: new }));
+        assert_eq!(ring.remove(old), Err(KeysError::InUse { id: old }));
+        assert_eq!(ring.use_key(new), Err(KeysError::Unknown { id: new }));
         ring.add(key(2)).unwrap();
         assert_eq!(ring.in_use(), &key(1), "what is added is not used before all have it");
         ring.use_key(new).unwrap();
@@ -429,10 +396,10 @@ mod tests {
             .map(|byte| ClusterKey::new([byte; 32]))
             .find(|twin| ring.find(twin.id()).is_some_and(|held| held != twin));
         if let Some(twin) = twin {
-            assert_eq!(ring.add(twin.clone()), Err(KeyringError::SameId { id: twin.id() }));
+            assert_eq!(ring.add(twin.clone()), Err(KeysError::SameId { id: twin.id() }));
         }
         assert_eq!(ring.add(key(0)), Ok(()), "a key that is there already is no change");
-        assert_eq!(Keyring::new(ClusterKey::new(DEVELOPMENT_KEY)), Err(KeyringError::Public));
+        assert_eq!(Keyring::new(ClusterKey::new(DEVELOPMENT_KEY)), Err(KeysError::Public));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::keys::{ClusterKey, KeyId, KeyInfo, Keyring, KeyringError};
+use super::keys::{ClusterKey, KeyId, KeyInfo, Keyring};
 use super::seal::{Plaintext, Seal};
 pub use super::tls::PemFiles;
 use super::tls::{ClusterTls, DEVELOPMENT_KEY, PemError, TlsError};
@@ -128,9 +128,33 @@ pub enum KeysError {
              of your own, and not while plaintext is accepted"
     )]
     NotProven,
-    /// The keyring does not allow the change.
-    #[error(transparent)]
-    Ring(#[from] KeyringError),
+    /// The ring has no key with this id.
+    #[error("there is no key {id} in the ring")]
+    Unknown {
+        /// The id.
+        id: KeyId,
+    },
+    /// The key is in use.
+    #[error("key {id} is in use; use another before removing it")]
+    InUse {
+        /// The id.
+        id: KeyId,
+    },
+    /// A different key in the ring has the same id.
+    #[error("another key with the id {id} is in the ring; generate a key again")]
+    SameId {
+        /// The id.
+        id: KeyId,
+    },
+    /// The ring is full.
+    #[error("a ring holds {limit} keys at most; remove one")]
+    TooMany {
+        /// The limit.
+        limit: usize,
+    },
+    /// The key is the development key, which is public.
+    #[error("the development key is public and protects nothing; generate a key")]
+    Public,
     /// The change could lock members out.
     #[error(
         "nothing was changed, because {} did not confirm key {needed} and could be locked out; bring back or forget \

@@ -11,13 +11,13 @@ use quinn::{Connection, Endpoint, Incoming, ReadToEndError, RecvStream, VarInt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
+use super::code;
 use super::config::StreamLimits;
 use super::progress::{moved_bytes, while_progressing};
 use super::proved_connection::ProvedConnection;
 use super::send_stream::ResetOnDropStream;
+use super::stats::{StreamCounters, StreamStats};
 use super::tasks::StreamTasks;
-use super::{StreamStats, code};
-use crate::counter::AtomicCounter;
 use crate::net::socket::canonical;
 use crate::trust::identity_tls::IdentityTls;
 use tidings_core::identity::Certified;
@@ -46,17 +46,7 @@ pub(super) struct InboundConnections {
     table: Mutex<InboundTable>,
     /// One permit for each further request that may be open.
     requests: Semaphore,
-    counters: InboundCounters,
-}
-
-/// The fields of [`StreamStats`] describe the meaning of these counters.
-#[derive(Default, Debug)]
-struct InboundCounters {
-    refused: AtomicCounter,
-    failed: AtomicCounter,
-    evicted: AtomicCounter,
-    requests: AtomicCounter,
-    requests_refused: AtomicCounter,
+    counters: StreamCounters,
 }
 
 impl InboundConnections {
@@ -75,7 +65,7 @@ impl InboundConnections {
             queue,
             tasks,
             table: Mutex::default(),
-            counters: InboundCounters::default(),
+            counters: StreamCounters::default(),
         }
     }
 
@@ -105,7 +95,7 @@ impl InboundConnections {
     async fn serve(self: Arc<Self>, incoming: Incoming, handshake: InboundHandshakeGuard) {
         let Some(connection) = handshake.finish(incoming).await else { return };
         let Some(connection) = ProvedConnection::new(connection, self.identity.load_full().as_deref()) else {
-            return self.counters.failed.add(1);
+            return self.counters.inbound_failed.add(1);
         };
         let Some(entry) = self.add(&connection.quic) else {
             return connection.quic.close(code::REFUSED, &[]);
@@ -142,7 +132,7 @@ impl InboundConnections {
         let is_full = table.connections.len() >= limits.inbound_connections_max
             && table.least_used(limits.inbound_idle_min).is_none();
         if is_full || !self.make_room_for_handshake(&mut table) {
-            self.counters.refused.add(1);
+            self.counters.inbound_refused.add(1);
             return Err(ConnectionRejection::Refused);
         }
         let id = table.next_number();
@@ -175,7 +165,7 @@ impl InboundConnections {
         }
         if table.connections.len() >= self.limits.inbound_connections_max {
             if !table.evict(self.limits.inbound_idle_min) {
-                self.counters.refused.add(1);
+                self.counters.inbound_refused.add(1);
                 return None;
             }
             self.counters.evicted.add(1);
@@ -210,16 +200,10 @@ impl InboundConnections {
         drop(closed);
     }
 
-    pub(super) fn add_to(&self, stats: &mut StreamStats) {
-        stats.inbound_connections = {
-            let table = self.table();
-            table.connections.len() + table.handshakes.len()
-        };
-        stats.inbound_refused = self.counters.refused.read();
-        stats.inbound_failed = self.counters.failed.read();
-        stats.evicted += self.counters.evicted.read();
-        stats.requests = self.counters.requests.read();
-        stats.requests_refused = self.counters.requests_refused.read();
+    pub(super) fn stats(&self) -> StreamStats {
+        let table = self.table();
+        let inbound_connections = (table.connections.len() + table.handshakes.len()) as u64;
+        StreamStats { inbound_connections, ..self.counters.read() }
     }
 
     /// Whether a request is being served.
@@ -301,7 +285,7 @@ impl InboundHandshakeGuard {
         }
         let connection = finished.and_then(Result::ok);
         if connection.is_none() {
-            self.owner.counters.failed.add(1);
+            self.owner.counters.inbound_failed.add(1);
         }
         connection
     }

@@ -24,6 +24,7 @@ mod proved_connection;
 mod refused_handshakes;
 mod request_attempt;
 mod send_stream;
+mod stats;
 mod tasks;
 
 use std::future::Future;
@@ -43,6 +44,7 @@ use self::inbound::InboundConnections;
 pub(crate) use self::inbound::InboundRequest;
 use self::outbound::{OutboundConnections, ProvedAnswer};
 pub(crate) use self::refused_handshakes::HandshakeRefusal;
+pub(crate) use self::stats::StreamStats;
 use self::tasks::StreamTasks;
 use super::socket::{Socket, canonical};
 use crate::host::panics::Panics;
@@ -62,36 +64,6 @@ pub enum StreamsStartError {
     /// The endpoint could not use the port.
     #[error("cannot serve streams: {0}")]
     Endpoint(#[from] io::Error),
-}
-
-/// Counters of streams since their start, and how many connections are open now.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct StreamStats {
-    /// Connections that this member opened, including those that are still being opened.
-    pub outbound_connections: usize,
-    /// Connections that other members opened, including handshakes in progress.
-    pub inbound_connections: usize,
-    /// Outgoing requests.
-    pub asks: u64,
-    /// Outgoing requests that got no response.
-    pub asks_failed: u64,
-    /// Outgoing requests that were sent a second time, because the reused connection was dead.
-    pub asks_repeated: u64,
-    /// Handshakes that this member began.
-    pub handshakes: u64,
-    /// Handshakes that this member began and that failed.
-    pub handshakes_failed: u64,
-    /// Incoming connections that were refused because of a limit.
-    pub inbound_refused: u64,
-    /// Incoming handshakes that failed: from outsiders or other clusters, over broken links, or given up for newer
-    /// ones.
-    pub inbound_failed: u64,
-    /// Connections and handshakes that were closed to make room for new ones.
-    pub evicted: u64,
-    /// Incoming requests that were accepted.
-    pub requests: u64,
-    /// Incoming requests that got no response: refused because of a limit or by the program, cancelled, or too slow.
-    pub requests_refused: u64,
 }
 
 /// Sends and serves requests over QUIC. Dropping it calls [`close`](Self::close).
@@ -190,9 +162,8 @@ impl Streams {
 
     /// Returns the counters and the number of open connections.
     pub(crate) fn stats(&self) -> StreamStats {
-        let mut stats = StreamStats::default();
-        self.outbound.add_to(&mut stats);
-        self.inbound.add_to(&mut stats);
+        let mut stats = self.outbound.stats();
+        stats.add(&self.inbound.stats());
         stats
     }
 
@@ -356,8 +327,8 @@ mod tests {
         assert_eq!(timeout(BOUND, a.gossip.recv()).await.unwrap().unwrap(), (b.addr(), b"\x01 from b".to_vec()));
         for member in [&a, &b] {
             let stats = member.socket.stats();
-            assert_eq!((stats.gossip_sent.datagrams, stats.gossip_received.datagrams), (1, 1));
-            assert!(stats.quic_sent.bytes > 1200 && stats.quic_received.bytes > 1200, "{stats:?}");
+            assert_eq!((stats.gossip_sent_datagrams, stats.gossip_received_datagrams), (1, 1));
+            assert!(stats.quic_sent_bytes > 1200 && stats.quic_received_bytes > 1200, "{stats:?}");
         }
     }
 
@@ -551,7 +522,7 @@ mod tests {
         let (a, b) = (Member::with(limits.clone()), Member::with(limits));
         a.ask(&b, b"once").await.unwrap();
         until(|| a.streams.stats().outbound_connections == 0 && b.streams.stats().inbound_connections == 0).await;
-        let sent = [&a, &b].map(|member| member.socket.stats().quic_sent.datagrams);
+        let sent = [&a, &b].map(|member| member.socket.stats().quic_sent_datagrams);
         assert!(sent.iter().all(|datagrams| *datagrams < 10), "{sent:?}");
         assert_eq!(a.ask(&b, b"again").await.unwrap(), "again");
     }

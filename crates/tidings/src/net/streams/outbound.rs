@@ -9,14 +9,14 @@ use quinn::{Endpoint, VarInt};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
+use super::code;
 use super::config::{HandshakeConfig, StreamLimits};
 use super::progress::{moved_bytes, while_progressing};
 use super::proved_connection::ProvedConnection;
 use super::refused_handshakes::{HandshakeRefusal, RefusedHandshakes};
 use super::request_attempt::{RequestAttemptError, exchange, failure_of};
+use super::stats::{StreamCounters, StreamStats};
 use super::tasks::StreamTasks;
-use super::{StreamStats, code};
-use crate::counter::AtomicCounter;
 use tidings_core::effect::StreamFailure;
 use tidings_core::identity::Certified;
 
@@ -36,19 +36,8 @@ pub(super) struct OutboundConnections {
     table: Mutex<OutboundTable>,
     /// One permit for each further request that may be open.
     requests: Semaphore,
-    counters: OutboundCounters,
+    counters: StreamCounters,
     refused: RefusedHandshakes,
-}
-
-/// The fields of [`StreamStats`] describe the meaning of these counters.
-#[derive(Default, Debug)]
-struct OutboundCounters {
-    asks: AtomicCounter,
-    asks_failed: AtomicCounter,
-    asks_repeated: AtomicCounter,
-    handshakes: AtomicCounter,
-    handshakes_failed: AtomicCounter,
-    evicted: AtomicCounter,
 }
 
 impl OutboundConnections {
@@ -66,7 +55,7 @@ impl OutboundConnections {
             limits,
             tasks,
             table: Mutex::default(),
-            counters: OutboundCounters::default(),
+            counters: StreamCounters::default(),
         }
     }
 
@@ -250,14 +239,8 @@ impl OutboundConnections {
         drop(closed);
     }
 
-    pub(super) fn add_to(&self, stats: &mut StreamStats) {
-        stats.outbound_connections = self.table().connections.len();
-        stats.asks = self.counters.asks.read();
-        stats.asks_failed = self.counters.asks_failed.read();
-        stats.asks_repeated = self.counters.asks_repeated.read();
-        stats.handshakes = self.counters.handshakes.read();
-        stats.handshakes_failed = self.counters.handshakes_failed.read();
-        stats.evicted += self.counters.evicted.read();
+    pub(super) fn stats(&self) -> StreamStats {
+        StreamStats { outbound_connections: self.table().connections.len() as u64, ..self.counters.read() }
     }
 
     fn table(&self) -> MutexGuard<'_, OutboundTable> {

@@ -25,7 +25,7 @@ struct Saving {
 impl Saving {
     fn joining() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let (dir, view) = (DataDir::open(folder.path(), ME, NOW).unwrap().0, View::new());
+        let (dir, view) = (DataDir::open("demo", folder.path(), ME, NOW).unwrap().0, View::new());
         Self { saver: ViewSaver::new(&view.reader(), ME), folder, dir, view }
     }
 
