@@ -43,7 +43,7 @@ pack() {
 }
 
 step "crates"
-crates=(tidings-core tidings-writes tidings tidings-client tidings-demo tidings-agent-{base,api,cli} tidings-agent)
+crates=(tidings-{core,registrations} tidings tidings-{demo,agent-runtime,commands,interfaces,cli,agent})
 # In a new directory each time: for a known path, cargo takes the crates of an earlier run with the same version.
 # A packaged crate lacks the profiles of the workspace, so its test build would write debug information.
 CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0 \

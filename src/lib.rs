@@ -33,17 +33,15 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-// The code is in three internal crates, which compile side by side: `base`, `api` and `cli`.
-
 pub mod http {
     //! The HTTP server, and the types that its configuration needs.
 
-    pub use tidings_agent_base::http::auth;
-    pub use tidings_agent_base::http::config::ConfigEntry;
+    pub use tidings_agent_runtime::http::auth;
+    pub use tidings_agent_runtime::http::config::ConfigEntry;
 
     #[doc(no_inline)]
     pub use crate::server;
 }
 
-pub use tidings_agent_api::server;
-pub use tidings_agent_base::{checks, dns, services};
+pub use tidings_agent_runtime::{checks, dns, services};
+pub use tidings_interfaces::server;

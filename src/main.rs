@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    tidings_agent_cli::main(env!("TIDINGS_BUILT_FROM"))
+    tidings_cli::main(env!("TIDINGS_BUILT_FROM"))
 }

@@ -2,5 +2,5 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
-    tidings_agent_cli::reads_config(text);
+    tidings_cli::reads_config(text);
 });

@@ -2,8 +2,8 @@
 #![no_main]
 
 use prost::Message as _;
-use tidings_agent_api::etcd::entry::EtcdEntry;
-use tidings_agent_api::etcd::messages::{PutRequest, RequestOp, TxnRequest, WatchRequest};
+use tidings_interfaces::etcd::entry::EtcdEntry;
+use tidings_interfaces::etcd::messages::{PutRequest, RequestOp, TxnRequest, WatchRequest};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let _ = (TxnRequest::decode(bytes), RequestOp::decode(bytes), WatchRequest::decode(bytes));

@@ -2,7 +2,7 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    if let Ok(instance) = tidings_agent_api::eureka::parse_registration("WEB", bytes) {
+    if let Ok(instance) = tidings_interfaces::eureka::parse_registration("WEB", bytes) {
         assert!(instance.id.as_str().starts_with("web/"));
     }
 });

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use tidings_agent::http::auth::Tokens;
-use tidings_agent_base::formats::json_body::{JsonBody, parse};
-use tidings_agent_base::http::query::{QueryString, WAIT_MAX, parse_bool, parse_duration};
+use tidings_agent_runtime::formats::json_body::{JsonBody, parse};
+use tidings_agent_runtime::http::query::{QueryString, WAIT_MAX, parse_bool, parse_duration};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     if let Ok(text) = std::str::from_utf8(bytes) {

@@ -2,5 +2,5 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
-    tidings_agent_base::sources::Kubeconfig::can_decode(text);
+    tidings_agent_runtime::sources::Kubeconfig::can_decode(text);
 });

@@ -10,7 +10,7 @@ use tidings_core::ledger::{Ledger, LedgerRole, MemberPhase};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;
 use tidings_core::time::{ClockReading, Time};
-use tidings_writes::ledger::{AgentLedger, SavedStatement};
+use tidings_registrations::ledger::{AgentLedger, SavedStatement};
 
 const BEGIN_US: u64 = 1_800_000_000_000_000;
 

@@ -2,8 +2,8 @@
 #![no_main]
 
 use prost::Message as _;
-use tidings_agent_api::nacos::instance::exact_weight;
-use tidings_agent_api::nacos::messages::NacosPayload;
+use tidings_interfaces::nacos::instance::exact_weight;
+use tidings_interfaces::nacos::messages::NacosPayload;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let Ok(Ok(request)) = NacosPayload::decode(bytes).map(|payload| payload.request()) else { return };

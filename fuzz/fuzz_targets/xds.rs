@@ -3,8 +3,8 @@
 
 use tidings::Instance;
 use tidings::select::discovery::{Discovery as _, InMemory};
-use tidings_agent_api::xds::messages::{DeltaDiscoveryRequest, DiscoveryRequest};
-use tidings_agent_api::xds::session::{XdsRequest, XdsSession};
+use tidings_interfaces::xds::messages::{DeltaDiscoveryRequest, DiscoveryRequest};
+use tidings_interfaces::xds::session::{XdsRequest, XdsSession};
 
 fn serve<R: XdsRequest>(mut bytes: &[u8]) {
     let web = Instance::new("web", std::net::SocketAddr::from(([10, 0, 0, 1], 80))).unwrap();

@@ -1,8 +1,8 @@
 //! Tests the decoder for requests of ZooKeeper clients: a node that it accepts must come back unchanged.
 #![no_main]
 
-use tidings_agent_api::zookeeper::node::{EphemeralNode, NodeHead};
-use tidings_agent_api::zookeeper::wire::{ConnectRequest, WriteRequest, ZooKeeperRequest};
+use tidings_interfaces::zookeeper::node::{EphemeralNode, NodeHead};
+use tidings_interfaces::zookeeper::wire::{ConnectRequest, WriteRequest, ZooKeeperRequest};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let _ = ConnectRequest::decode(bytes);

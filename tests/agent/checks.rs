@@ -22,9 +22,9 @@ use tidings_agent::checks::{
 use tidings_agent::services::{
     ExistingInstance, LocalCheck, LocalServiceError, LocalServices, Origin, ServiceDefinition,
 };
-use tidings_agent_api::consul::consul_check;
-use tidings_agent_base::formats::json_body::JsonBody;
+use tidings_agent_runtime::formats::json_body::JsonBody;
 use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_interfaces::consul::consul_check;
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;

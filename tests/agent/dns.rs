@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use crate::support::members::{builder, member, soon, until, web};
 use crate::support::polling::eventually;
 use tidings_agent::dns::{DnsError, DnsServer, DnsServerConfig, TCP_CONNECTIONS_MAX};
-use tidings_agent_api::consul::consul_service;
-use tidings_agent_base::formats::json_body::JsonBody;
+use tidings_agent_runtime::formats::json_body::JsonBody;
 use tidings_core::records::Instance;
+use tidings_interfaces::consul::consul_service;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UdpSocket};
 

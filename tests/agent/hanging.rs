@@ -17,7 +17,7 @@ use tidings::test_cluster::TestCluster;
 use tidings_agent::dns::{DnsServer, DnsServerConfig};
 use tidings_agent::server::{HttpServer, HttpServerConfig};
 use tidings_agent::services::LocalServices;
-use tidings_client::log::{LOG_WAITING_BYTES_MAX, LogThread};
+use tidings_agent_runtime::log::{LOG_WAITING_BYTES_MAX, LogThread};
 
 fn get(http: &str, path: &str) -> (u16, String) {
     request(http, "GET", path, "", &Value::Null).expect("an answer")
@@ -65,7 +65,7 @@ fn the_last_lines_and_a_panic_are_written_in_order_once_the_log_is_read() {
     const LINES: usize = 2 * LOG_WAITING_BYTES_MAX / 1_000;
     if std::env::var_os("FLOODS_THE_LOG").is_some() {
         let _log = LogThread::start().expect("a thread");
-        tracing_subscriber::fmt().with_writer(|| tidings_client::log::LogWriter).with_ansi(false).init();
+        tracing_subscriber::fmt().with_writer(|| tidings_agent_runtime::log::LogWriter).with_ansi(false).init();
         (0..LINES).for_each(|line| tracing::warn!("{:1000} line {line}", ""));
         std::thread::spawn(|| panic!("on purpose")).join().expect_err("it panics");
         println!("flooded");

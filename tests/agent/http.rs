@@ -805,7 +805,7 @@ async fn the_web_page_needs_no_token_and_refuses_other_origins() {
     guarded.tokens = Some(Tokens::parse(&format!("{READER} read")).unwrap());
     let a = agent_as("a", &[], guarded).await;
     assert_eq!(a.get("/v2/view").await.status, 401);
-    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/api/ui")).unwrap();
+    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/crates/interfaces/src/ui")).unwrap();
     let names = folder.map(|file| file.unwrap().file_name().into_string().unwrap());
     let paths = names.filter(|name| name != "mod.rs").map(|name| format!("/ui/{}", name.replace("index.html", "")));
     for path in &paths.collect::<Vec<_>>() {
@@ -854,7 +854,7 @@ async fn unsupported_requests_get_an_error_with_the_reason() {
     assert_eq!((answer.status, &answer.json()["error"]["code"]), (404, &json!("not_found")));
     let command = json!({"Name": "web", "Check": {"Args": ["id"], "Interval": "1s"}});
     assert_eq!(a.send("PUT", "/v1/agent/service/register", &[], command.to_string()).await.status, 400);
-    let long = vec![b' '; tidings_agent_base::http::request_json::BODY_BYTES_MAX + 1];
+    let long = vec![b' '; tidings_agent_runtime::http::request_json::BODY_BYTES_MAX + 1];
     assert_eq!(a.send("PUT", "/v1/agent/service/register", &[], long).await.status, 413);
 }
 

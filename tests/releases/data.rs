@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tidings::NodeId;
 use tidings::internal::data_dir::DataDir;
 use tidings::registry::SavedView;
-use tidings_agent_api::etcd::messages::{RangeRequest, RangeResponse};
+use tidings_interfaces::etcd::messages::{RangeRequest, RangeResponse};
 use tonic::transport::Channel;
 
 use crate::agent::{Agent, MEMBERS, leaves, list, text};

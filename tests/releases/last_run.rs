@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tidings_writes::last_run::LastRun;
+use tidings_registrations::last_run::LastRun;
 
 use crate::agent::{Agent, MEMBERS};
 use crate::command_line::CommandLine;

@@ -89,7 +89,7 @@ fn only_wire_knows_bincode() {
     none("only the module wire uses bincode", breaches);
 }
 
-/// The folders of the protocols in `src/api`.
+/// The folders of the protocols in `crates/interfaces/src`.
 const PROTOCOLS: [&str; 9] = ["consul", "etcd", "eureka", "nacos", "peer", "prometheus", "v2", "xds", "zookeeper"];
 
 /// So that a protocol can be added, changed or left out by itself.
@@ -97,11 +97,14 @@ const PROTOCOLS: [&str; 9] = ["consul", "etcd", "eureka", "nacos", "peer", "prom
 fn no_protocol_imports_another_and_no_lower_layer_imports_the_transport() {
     let mut breaches = Vec::new();
     for file in rust_files() {
-        let is_in = |folder: &str| file.name.starts_with(&format!("src/{folder}/"));
-        let forbidden: Vec<String> = if PROTOCOLS.iter().any(|name| is_in(&format!("api/{name}"))) {
-            let others = PROTOCOLS.iter().filter(|name| !is_in(&format!("api/{name}")));
+        let is_in = |folder: &str| file.name.starts_with(&format!("crates/{folder}/"));
+        let forbidden: Vec<String> = if PROTOCOLS.iter().any(|name| is_in(&format!("interfaces/src/{name}"))) {
+            let others = PROTOCOLS.iter().filter(|name| !is_in(&format!("interfaces/src/{name}")));
             others.flat_map(|name| [format!("crate::{name}"), format!("super::{name}")]).collect()
-        } else if ["catalog", "formats", "services", "sources", "dns"].iter().any(|it| is_in(&format!("base/{it}"))) {
+        } else if ["catalog", "formats", "services", "sources", "dns"]
+            .iter()
+            .any(|it| is_in(&format!("agent/src/{it}")))
+        {
             vec!["crate::http".to_owned()]
         } else {
             continue;

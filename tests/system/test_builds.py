@@ -52,7 +52,7 @@ def test_the_public_names_of_the_library_are_the_listed_ones():
 
 @pytest.mark.step("rustdoc")
 def test_the_private_documentation_of_the_command_line_has_no_warning():
-    doc = ["cargo", "doc", "--locked", "--no-deps", "--all-features", "--package=tidings-agent-cli"]
+    doc = ["cargo", "doc", "--locked", "--no-deps", "--all-features", "--package=tidings-cli"]
     run(*doc, "--document-private-items", RUSTDOCFLAGS="-D warnings")
 
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::SeedableRng as _;
 use rand::rngs::Xoshiro256PlusPlus;
 use tidings_core::time::Time;
-use tidings_writes::checks::{Check, Level};
+use tidings_registrations::checks::{Check, Level};
 
 use super::HistoryRun;
 use super::client::{ClientKind, SimulatedClient};

@@ -11,8 +11,8 @@ use tidings_core::ledger::{BRIEF_KEPT, IdSpace, Retention, SessionKey, SharedId,
 use tidings_core::own::{FieldChange, Maintenance};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
-use tidings_writes::WriteRights;
-use tidings_writes::ledger::Removal;
+use tidings_registrations::WriteRights;
+use tidings_registrations::ledger::Removal;
 
 use super::entries::EntryModel;
 use super::model::{InstanceModel, ModelEffect, ModelState, REASON};

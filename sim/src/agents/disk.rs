@@ -10,9 +10,9 @@ use tidings_core::journal::{DataDirError, JournalEntry, JournalText, JournalWrit
 use tidings_core::ledger::IdSpace;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
-use tidings_writes::last_run::{LastRun, RUN_NOTED_EVERY, RunEnd};
-use tidings_writes::saved::SavedInstance;
-use tidings_writes::{AgentWrites, LocalServiceError, SavedFiles};
+use tidings_registrations::last_run::{LastRun, RUN_NOTED_EVERY, RunEnd};
+use tidings_registrations::saved::SavedInstance;
+use tidings_registrations::{AgentWrites, LocalServiceError, SavedFiles};
 
 use super::saved_health::MachineHistory;
 

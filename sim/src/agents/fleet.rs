@@ -9,8 +9,8 @@ use tidings_core::ledger::LedgerBounds;
 use tidings_core::node::Node;
 use tidings_core::records::RestartPhase;
 use tidings_core::time::Time;
-use tidings_writes::WriteRights;
-use tidings_writes::last_run::RunEnd;
+use tidings_registrations::WriteRights;
+use tidings_registrations::last_run::RunEnd;
 
 use super::disk::AgentDisk;
 use super::plan::{AgentCondition, AgentFault, HistoryPlan};

@@ -1,6 +1,6 @@
 //! Random histories of clients and operators that write at any agent, each checked against a model.
 //!
-//! The agents run the [writes](tidings_writes) and the journals of real agents on simulated nodes. An agent must
+//! The agents run the [writes](tidings_registrations) and the journals of real agents on simulated nodes. An agent must
 //! save a copy before it publishes it, and read back what it has acknowledged. After the faults, all views must agree
 //! with the model, and exactly one agent must hold each instance. All the time, entries must be listed without a gap,
 //! removals must show as soon as their records arrive, writes without rights must be refused, and saved health must

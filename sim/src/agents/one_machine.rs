@@ -169,7 +169,7 @@ impl OneMachineHistory {
         };
         self.note(&format!("{subject:?} {effect:?}"));
         self.requests.push((subject, effect, None));
-        self.fleet.request(AGENT, self.requests.len() - 1, request, &tidings_writes::WriteRights::OPEN);
+        self.fleet.request(AGENT, self.requests.len() - 1, request, &tidings_registrations::WriteRights::OPEN);
     }
 
     /// The run of the client with a lease, unless a new one has no answer yet.

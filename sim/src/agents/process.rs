@@ -12,10 +12,10 @@ use tidings_core::own::{FieldChange, Maintenance, OwnerKind};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
 use tidings_core::view::{Service, View};
-use tidings_writes::checks::{CHECK_TEXT_BYTES_MAX, Check, CheckKind, CheckOutcome, Level};
-use tidings_writes::last_run::RunEnd;
-use tidings_writes::ledger::Removal;
-use tidings_writes::{
+use tidings_registrations::checks::{CHECK_TEXT_BYTES_MAX, Check, CheckKind, CheckOutcome, Level};
+use tidings_registrations::last_run::RunEnd;
+use tidings_registrations::ledger::Removal;
+use tidings_registrations::{
     AgentSetup, AgentWrites, ExistingInstance, Lease, LocalServiceError, MaintenanceReach, Origin, RemovalReach,
     ServiceDefinition, WriteRights, WriteTicket, lease_check_id,
 };

@@ -2,7 +2,7 @@
 
 use tidings_core::ledger::{Rank, SharedId};
 use tidings_core::own::{FieldChange, InstanceEdit};
-use tidings_writes::{AgentWrites, LocalServiceError, RemovalReach, TokenLimit, WriteRights, removal_of};
+use tidings_registrations::{AgentWrites, LocalServiceError, RemovalReach, TokenLimit, WriteRights, removal_of};
 
 /// The rights of a token for one service.
 pub(super) fn token_for(service: &str) -> WriteRights {

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
-use tidings_writes::checks::{Check, CheckKind, CheckOutcome, Level};
-use tidings_writes::last_run::{QUICK_RESTART_MAX, RUN_NOTED_EVERY, RunEnd};
-use tidings_writes::saved::SavedInstance;
-use tidings_writes::{AgentWrites, ExistingInstance, Origin, ServiceDefinition, WriteRights};
+use tidings_registrations::checks::{Check, CheckKind, CheckOutcome, Level};
+use tidings_registrations::last_run::{QUICK_RESTART_MAX, RUN_NOTED_EVERY, RunEnd};
+use tidings_registrations::saved::SavedInstance;
+use tidings_registrations::{AgentWrites, ExistingInstance, Origin, ServiceDefinition, WriteRights};
 
 /// The service and the id of the program beside each agent.
 const PROGRAM: &str = "program";

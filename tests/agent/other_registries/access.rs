@@ -8,7 +8,7 @@ use std::net::TcpStream;
 use super::registries::nacos::NacosClient;
 use super::registries::zookeeper_client::{ZkClient, ZkSession, field, int};
 use super::*;
-use tidings_agent_api::xds::messages::{DeltaDiscoveryRequest, NodeMetadata, NodeMetadataValue, XdsNode};
+use tidings_interfaces::xds::messages::{DeltaDiscoveryRequest, NodeMetadata, NodeMetadataValue, XdsNode};
 
 /// What a request needs. `Change` is open to every user, but needs a token with the scope `write`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -257,9 +257,9 @@ async fn each_request_is_refused_to_exactly_those_that_lack_its_right() {
     }
 }
 
-/// The texts in quotes on the lines of these files of `src/api` that pass the test.
+/// The texts in quotes on the lines of these files of `crates/interfaces/src` that pass the test.
 fn quoted_in(folder: &str, is_wanted: impl Fn(&str) -> bool) -> BTreeSet<String> {
-    let mut paths = vec![std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/api").join(folder)];
+    let mut paths = vec![std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/interfaces/src").join(folder)];
     let mut found = BTreeSet::new();
     while let Some(path) = paths.pop() {
         paths.extend(std::fs::read_dir(&path).into_iter().flatten().map(|entry| entry.unwrap().path()));
@@ -299,7 +299,7 @@ async fn each_route_and_operation_has_a_row() {
     assert_eq!(calls, names(NACOS));
     let methods = XDS.map(|method| format!("{{service}}/{method}"));
     assert_eq!(quoted_in("xds", |line| line.contains(".route(")), methods.into());
-    let wire = include_str!("../../../src/api/zookeeper/wire.rs");
+    let wire = include_str!("../../../crates/interfaces/src/zookeeper/wire.rs");
     let arms = wire.split("match call {").nth(1).unwrap().split("Self::Unsupported").next().unwrap();
     let calls = arms.lines().filter_map(|line| line.split_once(" => ")).flat_map(|(calls, _)| calls.split('|'));
     let calls = calls.map(str::trim).filter(|call| call.parse::<i32>().is_ok());

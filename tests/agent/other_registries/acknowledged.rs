@@ -5,8 +5,8 @@ use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, Servi
 use tidings_core::effect::Report;
 use tidings_core::journal::{JournalText, JournalWrite};
 use tidings_core::own::{InstanceChange, InstanceEdit};
-use tidings_writes::WriteRights;
-use tidings_writes::ledger::{ReplicaAction, SavedStatement};
+use tidings_registrations::WriteRights;
+use tidings_registrations::ledger::{ReplicaAction, SavedStatement};
 
 use crate::other_registries::*;
 use crate::support::members::web;

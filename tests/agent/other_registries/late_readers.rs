@@ -6,8 +6,8 @@ use rand::{RngExt as _, SeedableRng as _};
 use tidings::Instance;
 use tidings::internal::unix_ms;
 use tidings::registry::Registration;
-use tidings_agent_api::zookeeper::node::{EphemeralNode, NodeHead};
-use tidings_agent_base::formats::prefixes::PrefixTable;
+use tidings_agent_runtime::formats::prefixes::PrefixTable;
+use tidings_interfaces::zookeeper::node::{EphemeralNode, NodeHead};
 
 use super::registries::zookeeper_client::{ZkClient, field};
 use super::*;

@@ -6,8 +6,8 @@ use tokio::net::TcpStream;
 use super::registries::nacos::NacosClient;
 use super::registries::zookeeper_client::{EPHEMERAL, ZkClient, field, int};
 use super::*;
-use tidings_agent_api::xds::messages::{NodeMetadata, NodeMetadataValue, XdsNode};
-use tidings_agent_base::sources::ExportedServices;
+use tidings_agent_runtime::sources::ExportedServices;
+use tidings_interfaces::xds::messages::{NodeMetadata, NodeMetadataValue, XdsNode};
 
 const REMOVED: &str = "the-token-that-is-removed";
 const KEPT: &str = "the-token-that-is-kept";

@@ -28,7 +28,7 @@ class Browser:
         for file in [*ROOT.glob("tests/system/servers/page/*.mjs"), driver]:
             shutil.copy(file, folder)
         SCREENSHOTS.mkdir(parents=True, exist_ok=True)
-        variables |= {"TIDINGS": machine.tidings, "PAGE": ROOT / "src/api/ui", "WORK": folder}
+        variables |= {"TIDINGS": machine.tidings, "PAGE": ROOT / "crates/interfaces/src/ui", "WORK": folder}
         variables |= {"SHOTS": os.environ.get("SHOTS", SCREENSHOTS), "CHROMIUM": str(shutil.which("chromium"))}
         try:
             run("timeout", str(DRIVE_S), "node", driver.name, cwd=folder, **variables)

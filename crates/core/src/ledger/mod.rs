@@ -9,7 +9,7 @@
 //! - `reading`: the pages of agents; `retention`, `bounds`: how long a statement is kept
 //! - `showing`: the view gets only the replica that counts; `hand_over`: and keeps an entry until a stand-in has it
 //!
-//! An agent adds the half that writes, in the crate `tidings-writes`, as its [`LedgerRole`].
+//! An agent adds the half that writes, in the crate `tidings-registrations`, as its [`LedgerRole`].
 
 mod bounds;
 mod clock;

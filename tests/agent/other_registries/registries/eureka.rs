@@ -103,7 +103,7 @@ fn a_registration_is_read_with_a_byte_order_mark_and_with_true_in_any_case() {
         let marked = format!("\u{feff}{body}");
         let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [body.as_bytes(), marked.as_bytes(), &utf16] {
-            let instance = tidings_agent_api::eureka::parse_registration("web", bytes).unwrap();
+            let instance = tidings_interfaces::eureka::parse_registration("web", bytes).unwrap();
             assert_eq!(instance.address.to_string(), "h:80");
         }
     }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tidings_agent::http::auth::Tokens;
-use tidings_agent_api::nacos::messages::NacosPayload;
+use tidings_interfaces::nacos::messages::NacosPayload;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;

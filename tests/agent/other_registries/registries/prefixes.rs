@@ -1,7 +1,7 @@
 //! The table of prefixes, as clients of etcd see it.
 
 use tidings::Instance;
-use tidings_agent_base::formats::prefixes::{PREFIXES_MAX, PrefixRule, PrefixTable};
+use tidings_agent_runtime::formats::prefixes::{PREFIXES_MAX, PrefixRule, PrefixTable};
 
 use crate::other_registries::*;
 use crate::support::members::web;

@@ -1,6 +1,6 @@
 //! Streams of xDS.
 
-use tidings_agent_api::xds::messages::{NodeMetadata, NodeMetadataValue, RouteConfiguration, XdsCluster, XdsNode};
+use tidings_interfaces::xds::messages::{NodeMetadata, NodeMetadataValue, RouteConfiguration, XdsCluster, XdsNode};
 
 use crate::other_registries::*;
 
@@ -105,7 +105,7 @@ async fn a_grpc_client_may_eject_only_while_it_has_a_second_instance() {
 #[tokio::test]
 async fn xds_at_the_port_of_a_program_needs_its_token() {
     let a = agent("a", &[]).await;
-    let port = tidings_agent_api::ProgramPort::open().unwrap();
+    let port = tidings_interfaces::ProgramPort::open().unwrap();
     let channel = Channel::from_shared(port.url()).unwrap().connect_lazy();
     let own = node_with("", "tidings_token", port.token());
     tokio::spawn(port.serve(a.services.clone(), Vec::new()));
@@ -123,8 +123,8 @@ async fn xds_with_an_authority_refuses_even_a_local_client_without_a_certificate
 
 #[tokio::test]
 async fn unfinished_messages_share_a_limit_at_which_the_oldest_gives_way() {
-    use tidings_agent_base::http::request_json::BODY_BYTES_MAX;
-    use tidings_agent_base::http::unfinished::BODIES_BYTES_MAX;
+    use tidings_agent_runtime::http::request_json::BODY_BYTES_MAX;
+    use tidings_agent_runtime::http::unfinished::BODIES_BYTES_MAX;
     use tower::ServiceExt as _;
     let a = agent("a", &[]).await;
     let mut unfinished = vec![0; BODY_BYTES_MAX];

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tidings::Instance;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::services::Maintenance;
-use tidings_agent_base::formats::prefixes::PrefixTable;
+use tidings_agent_runtime::formats::prefixes::PrefixTable;
 use tokio::io::AsyncWriteExt as _;
 
 use super::zookeeper_client::{EPHEMERAL, ZkClient, ZkSession, field, int};

@@ -8,8 +8,8 @@ use hickory_proto::rr::{Name, RData, RecordType};
 use prost::Message as _;
 use serde_json::{Value, json};
 use tidings_agent::dns::{DnsServer, DnsServerConfig};
-use tidings_agent_api::xds::messages::{ClusterLoadAssignment, DiscoveryRequest, DiscoveryResponse};
-use tidings_agent_api::xds::session::ResourceType;
+use tidings_interfaces::xds::messages::{ClusterLoadAssignment, DiscoveryRequest, DiscoveryResponse};
+use tidings_interfaces::xds::session::ResourceType;
 use tokio::net::UdpSocket;
 use tokio_stream::StreamExt as _;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use tidings_agent::services::LocalServices;
-use tidings_agent_base::formats::prefixes::PrefixTable;
+use tidings_agent_runtime::formats::prefixes::PrefixTable;
 
 use super::interfaces::{Interface, Interfaces};
 use crate::other_registries::registries::nacos::NacosClient;

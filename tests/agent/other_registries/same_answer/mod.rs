@@ -14,11 +14,11 @@ use tidings::internal::unix_ms;
 use tidings::registry::Registration;
 use tidings::test_cluster::TestCluster;
 use tidings_agent::services::LocalServices;
-use tidings_agent_api::etcd::entry::EtcdEntry;
-use tidings_agent_base::fallback::Fallback;
-use tidings_agent_base::sources::{PeerRegion, SourceAccess, Sources, SourcesConfig};
+use tidings_agent_runtime::fallback::Fallback;
+use tidings_agent_runtime::sources::{PeerRegion, SourceAccess, Sources, SourcesConfig};
 use tidings_core::membership::MemberState;
 use tidings_core::records::Instance;
+use tidings_interfaces::etcd::entry::EtcdEntry;
 
 use self::interfaces::{Interface, Interfaces};
 use self::screens::{JsonLines, Screens, command};

@@ -7,10 +7,10 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::Value;
 use tidings::registry::Registry;
-use tidings_client::output::jsonl::OwnMember;
-use tidings_client::output::printer::{PrintMode, Printer};
-use tidings_client::output::view::ShownView;
-use tidings_client::output::{Output, table};
+use tidings_commands::output::jsonl::OwnMember;
+use tidings_commands::output::printer::{PrintMode, Printer};
+use tidings_commands::output::view::ShownView;
+use tidings_commands::output::{Output, table};
 use tidings_core::view::scope::LookupScope;
 
 use super::interfaces::Interfaces;
@@ -116,7 +116,9 @@ fn top(interfaces: &Interfaces) -> String {
 fn page(view: &Value) -> Option<String> {
     without_settings("node").arg("--version").output().ok()?;
     let dir = tempfile::tempdir().unwrap();
-    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/api/ui")).unwrap().map(Result::unwrap) {
+    for file in
+        std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/crates/interfaces/src/ui")).unwrap().map(Result::unwrap)
+    {
         std::fs::copy(file.path(), dir.path().join(file.file_name())).unwrap();
     }
     let files = [("package.json", r#"{"type":"module"}"#), ("ask.js", ASK_THE_PAGE), ("view.json", &view.to_string())];

@@ -9,7 +9,7 @@ use tidings::select::layers::Discovered;
 use tidings::select::{Picker, Selector};
 use tidings::{Endpoint, Event, Instance};
 use tidings_agent::dns::{DnsCountersHandle, DnsHandler, DnsServerConfig, QuerySource};
-use tidings_agent_base::sources::{ExportedServices, PeerRegion, SourceAccess, Sources, SourcesConfig};
+use tidings_agent_runtime::sources::{ExportedServices, PeerRegion, SourceAccess, Sources, SourcesConfig};
 use tower::discover::Change;
 
 use crate::other_registries::*;

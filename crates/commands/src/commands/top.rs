@@ -1,0 +1,478 @@
+//! `tidings top`: shows on the whole terminal what an agent knows, as it changes. A thread reads the keys that the user
+//! presses.
+
+use std::collections::BTreeMap;
+use std::io::IsTerminal as _;
+use std::time::Duration;
+
+use ratatui::Frame;
+use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use ratatui::layout::{Constraint, Layout};
+use ratatui::style::{Color, Style, Stylize as _};
+use ratatui::text::{Line, Text};
+use ratatui::widgets::{Block, Cell, Row, Table, TableState};
+use tidings_core::collect::CollectTree as _;
+use tidings_core::membership::MemberState;
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+
+use super::Common;
+use super::filter::TextFilter;
+use super::http::AgentClient;
+use super::outages::add_gone_rows;
+use super::read::{EVERY_SERVICE, INSTANCES, MEMBERS, SERVICES};
+use super::show::Column;
+use super::situation::{self, add_faults, add_known_faults};
+use crate::exit::{CliFailure, Exit};
+use crate::output::calls::InstanceCalls;
+use crate::output::faults::MemberFaults;
+use crate::output::notices;
+use crate::output::table::{self, printable};
+use crate::spec::parse_span;
+use tidings_agent_runtime::v2::{AgentJson, InstancesJson, MembersJson, ServicesJson};
+
+/// The maximum number of pressed keys that wait to be handled.
+const KEYS_WAITING_MAX: usize = 64;
+
+/// Show the cluster on the whole terminal, as it changes.
+///
+/// Tab selects the next list, the arrow and page keys move in it, p pauses, and q quits. / starts a filter, Enter
+/// ends the typing, and Escape clears the filter.
+#[derive(Debug, clap::Args)]
+pub struct TopArgs {
+    #[command(flatten)]
+    common: Common,
+
+    /// Start with this filter: show only rows whose name, address, zone or tags contain the text, in any case
+    text: Option<String>,
+
+    /// How often to ask the agent, such as 500ms or 5s
+    #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_span)]
+    every: Duration,
+}
+
+/// The content and the state of the screen.
+struct TopScreen {
+    answers: AgentAnswers,
+    /// The error of the last request to the agent, if it failed.
+    error: Option<String>,
+    is_paused: bool,
+    /// The text that selects the rows of all lists.
+    filter: String,
+    /// Whether typed characters go to the filter.
+    is_typing: bool,
+    /// The index of the list that the keys move in.
+    list: usize,
+    places: [TableState; LISTS],
+}
+
+/// The number of lists on the screen: members, services and instances.
+const LISTS: usize = 3;
+
+pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
+    if !std::io::stdout().is_terminal() || !std::io::stdin().is_terminal() {
+        let next = "tidings members --watch --output jsonl is for programs";
+        return Err(CliFailure::new(Exit::Usage, format!("top needs a terminal; {next}")));
+    }
+    let api = AgentClient::of(&args.common.api)?;
+    // The first request is sent before the program takes over the terminal, so that an error is printed normally.
+    let mut board = TopScreen::new(ask(api.clone()).await?);
+    let mut faults = MemberFaults::default();
+    add_faults(&mut faults, &api, &mut board.answers.members.members).await;
+    board.filter = args.text.unwrap_or_default();
+    let mut asking: Option<JoinHandle<Result<AgentAnswers, CliFailure>>> = None;
+    let mut keys = keys();
+    let mut terminal = ratatui::init();
+    let result = async {
+        let mut tick = tokio::time::interval(args.every.max(Duration::from_millis(50)));
+        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        loop {
+            terminal.draw(|frame| board.draw(frame))?;
+            tokio::select! {
+                key = keys.recv() => match key {
+                    Some(event) if board.handle_key(&event) => {}
+                    Some(_) | None => return Ok(()),
+                },
+                // The request runs beside the handling of keys, so the user can end the program even if the agent does
+                // not answer.
+                _ = tick.tick(), if !board.is_paused && asking.is_none() => {
+                    asking = Some(tokio::spawn(ask(api.clone())));
+                }
+                asked = async { asking.as_mut().expect("there is a request under way").await }, if asking.is_some() => {
+                    asking = None;
+                    match asked {
+                        Ok(Ok(mut answers)) => {
+                            add_known_faults(&mut faults, &api, &mut answers.members.members);
+                            board.take(answers);
+                        }
+                        Ok(Err(failure)) => board.error = Some(failure.to_string()),
+                        Err(bug) => board.error = Some(bug.to_string()),
+                    }
+                }
+            }
+        }
+    };
+    let result: std::io::Result<()> = result.await;
+    ratatui::restore();
+    result.map_err(|error| CliFailure::new(Exit::Failed, format!("the terminal: {error}")))
+}
+
+/// The answers of the agent about itself, its members, services and instances.
+struct AgentAnswers {
+    agent: AgentJson,
+    members: MembersJson,
+    services: ServicesJson,
+    instances: InstancesJson,
+}
+
+async fn ask(api: AgentClient) -> Result<AgentAnswers, CliFailure> {
+    let (agent, members, services, instances) = tokio::join!(
+        api.read("/v2/agent"),
+        api.read("/v2/members"),
+        api.read(EVERY_SERVICE),
+        api.read("/v2/instances?namespace=*")
+    );
+    let mut all = AgentAnswers { agent: agent?, members: members?, services: services?, instances: instances? };
+    add_gone_rows(&mut all.services);
+    Ok(all)
+}
+
+/// Starts a thread that reads the pressed keys, because reading them blocks. The thread ends with the process, or when
+/// the receiver is dropped.
+fn keys() -> mpsc::Receiver<Event> {
+    let (tell, told) = mpsc::channel(KEYS_WAITING_MAX);
+    std::thread::spawn(move || {
+        while let Ok(event) = event::read() {
+            if tell.blocking_send(event).is_err() {
+                return;
+            }
+        }
+    });
+    told
+}
+
+impl TopScreen {
+    fn new(answers: AgentAnswers) -> Self {
+        Self {
+            answers,
+            error: None,
+            is_paused: false,
+            filter: String::new(),
+            is_typing: false,
+            list: 0,
+            places: Default::default(),
+        }
+    }
+
+    fn take(&mut self, answers: AgentAnswers) {
+        self.answers = answers;
+        self.error = None;
+    }
+
+    /// Handles a pressed key. Returns false if the program should end.
+    fn handle_key(&mut self, event: &Event) -> bool {
+        let Event::Key(key) = event else { return true };
+        if key.kind == KeyEventKind::Release {
+            return true;
+        }
+        if key.code == KeyCode::Char('c') && key.modifiers.contains(KeyModifiers::CONTROL) {
+            return false;
+        }
+        if self.edit_filter(key) {
+            return true;
+        }
+        let place = &mut self.places[self.list];
+        match key.code {
+            KeyCode::Char('q') | KeyCode::Esc => return false,
+            KeyCode::Char('p' | ' ') => self.is_paused = !self.is_paused,
+            KeyCode::Tab | KeyCode::Right => self.list = (self.list + 1) % LISTS,
+            KeyCode::BackTab | KeyCode::Left => self.list = (self.list + LISTS - 1) % LISTS,
+            KeyCode::Down | KeyCode::Char('j') => place.select_next(),
+            KeyCode::Up | KeyCode::Char('k') => place.select_previous(),
+            KeyCode::PageDown => place.scroll_down_by(10),
+            KeyCode::PageUp => place.scroll_up_by(10),
+            KeyCode::Home => place.select_first(),
+            KeyCode::End => place.select_last(),
+            _ => {}
+        }
+        true
+    }
+
+    /// Returns whether the key was for the filter.
+    fn edit_filter(&mut self, key: &KeyEvent) -> bool {
+        match key.code {
+            KeyCode::Esc if self.is_typing || !self.filter.is_empty() => {
+                self.filter.clear();
+                self.is_typing = false;
+            }
+            KeyCode::Char('/') if !self.is_typing => self.is_typing = true,
+            _ if !self.is_typing => return false,
+            KeyCode::Enter => self.is_typing = false,
+            KeyCode::Backspace => drop(self.filter.pop()),
+            // Ctrl and a letter is neither text nor the command of that letter.
+            KeyCode::Char(_) if key.modifiers == KeyModifiers::CONTROL => {}
+            KeyCode::Char(typed) => self.filter.push(typed),
+            _ => return false,
+        }
+        // Other rows may be at the selected places now.
+        self.places = Default::default();
+        true
+    }
+
+    fn draw(&mut self, frame: &mut Frame<'_>) {
+        let all = &self.answers;
+        let filter = TextFilter::new(&self.filter);
+        let member_rows = SelectedRows::of(&all.members.members, |member| filter.selects_member(member));
+        let service_rows = SelectedRows::of(&all.services.services, |service| filter.selects_service(service));
+        let zones: BTreeMap<_, _> = all.members.members.iter().map(|one| (&one.member_id, &*one.zone)).collect_tree();
+        let instance_rows = SelectedRows::of(&all.instances.instances, |instance| {
+            filter.selects_instance(instance, zones.get(&instance.member_id).copied())
+        });
+        let height = |rows: usize| u16::try_from(rows + 3).unwrap_or(u16::MAX);
+        // Members and services use at most a third of the height each. Instances get the rest.
+        let third = frame.area().height / 3;
+        let heading = self.heading();
+        let [head, members, services, instances, foot] = Layout::vertical([
+            Constraint::Length(heading.len() as u16),
+            Constraint::Length(height(member_rows.rows.len()).min(third)),
+            Constraint::Length(height(service_rows.rows.len()).min(third)),
+            Constraint::Min(3),
+            Constraint::Length(1),
+        ])
+        .areas(frame.area());
+        frame.render_widget(Text::from(heading), head);
+        // The border takes two columns.
+        let width = usize::from(frame.area().width.saturating_sub(2));
+        let lists = [
+            (members, list_table("members", &member_rows, MEMBERS, self.list == 0, width)),
+            (services, list_table("services", &service_rows, SERVICES, self.list == 1, width)),
+            (instances, list_table("instances", &instance_rows, INSTANCES, self.list == 2, width)),
+        ];
+        for ((area, table), place) in lists.into_iter().zip(&mut self.places) {
+            frame.render_stateful_widget(table, area, place);
+        }
+        frame.render_widget(self.footline(), foot);
+    }
+
+    fn heading(&self) -> Vec<Line<'static>> {
+        let AgentAnswers { agent, members, services, instances } = &self.answers;
+        let (members, instances) = (&members.members, &instances.instances);
+        let reachable = members.iter().filter(|member| member.state == MemberState::Reachable).count();
+        let called = instances.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
+        let counts = Line::from(notices::counts((reachable, members.len()), (called, instances.len()))).bold();
+        let notices = situation::of_cluster(agent, services).lines();
+        [self.headline(), counts].into_iter().chain(notices.into_iter().map(|line| Line::from(line).yellow())).collect()
+    }
+
+    fn headline(&self) -> Line<'static> {
+        let agent = &self.answers.agent;
+        let line = format!("cluster {} | {} at {}", agent.cluster, agent.member.member, agent.member.addr);
+        let mut line = Line::from(printable(&line)).bold();
+        for (is, word) in [
+            (agent.status != "ready", format!(" | {}", agent.status)),
+            (agent.draining, " | draining".to_owned()),
+            (agent.insecure, " | INSECURE: no key needed".to_owned()),
+        ] {
+            if is {
+                line.push_span(printable(&word).yellow());
+            }
+        }
+        line
+    }
+
+    fn footline(&self) -> Line<'static> {
+        let mut line = match &self.error {
+            Some(trouble) => Line::from(printable(trouble).red()),
+            None if self.is_typing => Line::from("Enter keeps it | Esc clears it".dim()),
+            None if self.is_paused => Line::from("paused; p goes on".yellow()),
+            None if self.filter.is_empty() => {
+                Line::from("Tab next list | arrows move | / filter | p pause | q quit".dim())
+            }
+            None => Line::from("/ changes it | Esc clears it | q quit".dim()),
+        };
+        if self.is_typing || !self.filter.is_empty() {
+            let cursor = if self.is_typing { "_" } else { "" };
+            line.spans.insert(0, format!("filter: {}{cursor}  ", printable(&self.filter)).cyan());
+        }
+        line
+    }
+}
+
+/// The rows of a list that the filter selects.
+struct SelectedRows<'a, R> {
+    rows: Vec<&'a R>,
+    /// The length of the whole list.
+    total: usize,
+}
+
+impl<'a, R> SelectedRows<'a, R> {
+    fn of(all: &'a [R], is_selected: impl Fn(&R) -> bool) -> Self {
+        Self { rows: all.iter().filter(|row| is_selected(row)).collect(), total: all.len() }
+    }
+
+    fn count(&self) -> String {
+        if self.rows.len() == self.total {
+            self.total.to_string()
+        } else {
+            format!("{} of {}", self.rows.len(), self.total)
+        }
+    }
+}
+
+/// A list on the screen. `is_here` says whether the keys move in it. Cells are cut to fit `width`, with a mark.
+fn list_table<R>(
+    title: &str,
+    selected: &SelectedRows<'_, R>,
+    columns: &[Column<R>],
+    is_here: bool,
+    width: usize,
+) -> Table<'static> {
+    let all = &selected.rows;
+    // Empty columns are left out, as in other tables.
+    let is_used = |column: &&Column<R>| all.is_empty() || all.iter().any(|row| !(column.cell)(row).0.is_empty());
+    let columns: Vec<&Column<R>> = columns.iter().filter(|column| !column.is_wide).filter(is_used).collect();
+    let cells: Vec<Vec<table::Cell>> =
+        all.iter().map(|row| columns.iter().map(|column| (column.cell)(row)).collect()).collect();
+    let widths = columns.iter().enumerate().map(|(index, column)| {
+        let widest = cells.iter().map(|row| table::text_width(&row[index].0)).max().unwrap_or_default();
+        widest.max(column.head.len())
+    });
+    let widths = table::fit(widths.collect(), width);
+    let body = cells.iter().map(|row| {
+        Row::new(row.iter().zip(&widths).map(|((text, style), width)| cell(&table::cut(text, *width), style)))
+    });
+    let head = Row::new(columns.iter().zip(&widths).map(|(column, width)| table::cut(column.head, *width))).dim();
+    let block = Block::bordered().title(format!(" {} {title} ", selected.count()));
+    let block = block.border_style(if is_here { Style::new().fg(Color::Cyan) } else { Style::new().dim() });
+    let mark = if is_here { Style::new().reversed() } else { Style::new() };
+    let table = Table::new(body, widths.iter().map(|width| Constraint::Length(*width as u16)))
+        .header(head)
+        .block(block)
+        .row_highlight_style(mark);
+    table.column_spacing(2)
+}
+
+/// Creates a cell. `style` is an escape sequence, as other tables use it.
+fn cell(text: &str, style: &str) -> Cell<'static> {
+    let style = match style {
+        table::GREEN => Style::new().fg(Color::Green),
+        table::YELLOW => Style::new().fg(Color::Yellow),
+        table::RED => Style::new().fg(Color::Red),
+        table::BOLD => Style::new().bold(),
+        table::DIM => Style::new().dim(),
+        _ => Style::new(),
+    };
+    Cell::new(printable(text)).style(style)
+}
+
+#[cfg(test)]
+mod tests {
+    use ratatui::Terminal;
+    use ratatui::backend::TestBackend;
+    use serde_json::json;
+
+    use super::super::fixture::{agent, member, typed};
+    use super::*;
+
+    fn board() -> TopScreen {
+        let members =
+            [member(json!({})), member(json!({ "member": "b", "member_id": "b", "state": "down", "zone": "us" }))];
+        let service =
+            json!({ "service": "web", "healthy": 1, "called": 1, "instances": 1, "tags": [], "versions": [] });
+        let instance = json!({
+            "member": "b", "member_id": "b", "member_state": "down", "healthy": true,
+            "record": { "service": "web", "id": "w\u{1b}1", "address": { "host": "10.0.0.7", "port": 80 } },
+        });
+        TopScreen::new(AgentAnswers {
+            agent: typed(agent(json!({ "cluster": "demo", "insecure": true }))),
+            members: typed(json!({ "stale": false, "members": members })),
+            services: typed(json!({ "stale": false, "services": [service] })),
+            instances: typed(json!({ "stale": false, "instances": [instance] })),
+        })
+    }
+
+    fn drawn(board: &mut TopScreen, width: u16, height: u16) -> String {
+        let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a terminal");
+        terminal.draw(|frame| board.draw(frame)).expect("it is drawn");
+        terminal.backend().to_string()
+    }
+
+    #[test]
+    fn the_screen_shows_members_services_and_instances() {
+        let text = drawn(&mut board(), 120, 30);
+        for part in
+            ["cluster demo", "1 of 2 members reachable, 1 of 1 instance gets calls", "INSECURE", "2 members", "1 of 1"]
+        {
+            assert!(text.contains(part), "{part}:\n{text}");
+        }
+        assert!(text.contains("w\u{fffd}1") && !text.contains('\u{1b}'), "{text}");
+    }
+
+    #[test]
+    fn a_value_that_does_not_fit_is_cut_with_a_mark() {
+        let text = drawn(&mut board(), 52, 30);
+        assert!(
+            text.lines().any(|line| line.contains("w\u{fffd}1") && line.contains("10.0.") && line.contains('…')),
+            "{text}"
+        );
+    }
+
+    /// Presses the keys, and returns the screen.
+    fn after(board: &mut TopScreen, keys: impl IntoIterator<Item = KeyCode>) -> String {
+        for code in keys {
+            assert!(board.handle_key(&Event::Key(KeyEvent::from(code))), "{code} has ended the program");
+        }
+        drawn(board, 120, 30)
+    }
+
+    #[test]
+    fn a_slash_starts_a_filter_for_all_lists_and_escape_clears_it() {
+        let mut board = board();
+        let text = after(&mut board, "/WEq".chars().map(KeyCode::Char));
+        assert!(text.contains("filter: WEq_") && text.contains(" 0 of 1 services "), "{text}");
+        let text = after(&mut board, [KeyCode::Backspace, KeyCode::Enter, KeyCode::Char('p')]);
+        for part in ["filter: WE  paused", " 0 of 2 members ", " 1 services ", " 1 instances ", "1 of 2 members reach"]
+        {
+            assert!(text.contains(part), "{part}:\n{text}");
+        }
+        let text = after(&mut board, [KeyCode::Esc]);
+        assert!(!text.contains("filter:") && !text.contains("0 of 2"), "{text}");
+        assert!(!board.handle_key(&Event::Key(KeyEvent::from(KeyCode::Esc))), "without a filter, Escape ends");
+    }
+
+    #[test]
+    fn a_zone_selects_the_instances_of_its_members() {
+        let text = after(&mut board(), "/us".chars().map(KeyCode::Char));
+        assert!(text.contains(" 1 of 2 members ─") && !text.contains("0 of 1 instances"), "{text}");
+    }
+
+    #[test]
+    fn control_c_ends_while_a_filter_is_typed() {
+        let mut board = board();
+        after(&mut board, [KeyCode::Char('/')]);
+        assert!(!board.handle_key(&Event::Key(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL))));
+    }
+
+    #[test]
+    fn no_terminal_is_too_small_to_draw_on() {
+        for (width, height) in [(1, 1), (3, 2), (10, 5), (200, 3)] {
+            drawn(&mut board(), width, height);
+        }
+    }
+
+    #[test]
+    fn keys_move_pause_and_end() {
+        let mut board = board();
+        let key = |code| Event::Key(KeyEvent::from(code));
+        assert!(
+            board.handle_key(&key(KeyCode::Tab))
+                && board.handle_key(&key(KeyCode::Down))
+                && board.handle_key(&key(KeyCode::Char('p')))
+        );
+        assert_eq!((board.list, board.places[1].selected(), board.is_paused), (1, Some(0), true));
+        assert!(drawn(&mut board, 80, 20).contains("paused"));
+        board.error = Some("no agent answers".to_owned());
+        assert!(drawn(&mut board, 80, 20).contains("no agent answers"));
+        assert!(!board.handle_key(&key(KeyCode::Char('q'))));
+    }
+}
