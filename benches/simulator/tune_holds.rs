@@ -13,12 +13,12 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use serde_json::{Value, json};
+use tidings_sim::figures::statistics::count_above;
 use tidings_sim::run::{RunOptions, RunOutcome, run};
 use tidings_sim::scenario::Scenario;
-use tidings_sim::statistics::count_above;
+use tidings_sim::scenario::units::{Share, Span};
 use tidings_sim::sweep::at_point;
 use tidings_sim::tune::{TuneQuestion, TuneRequirements, TuneWorld, advise};
-use tidings_sim::units::{Share, Span};
 
 /// Far from the seeds of `tune`.
 const FRESH_SEED: u64 = 1 << 40;

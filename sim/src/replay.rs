@@ -10,8 +10,8 @@ use tidings_core::node::Node;
 use tidings_core::recording::{BUILD, EndReason, RecordingError, Replay, ReplayStep};
 use tidings_core::time::Time;
 
-use crate::trace::{DisplayTime, Trace};
-use crate::units::Span;
+use crate::scenario::units::Span;
+use crate::world::trace::{DisplayTime, Trace};
 
 /// Where a replay stops before the end of the recording.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

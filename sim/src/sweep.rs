@@ -7,8 +7,8 @@ use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
 use tidings_core::{grammar, settings};
 
-use crate::fault_figures::{FaultFigure, FaultNumber};
-use crate::pooled::{PooledFigure, pool};
+use crate::figures::fault_figures::{FaultFigure, FaultNumber};
+use crate::figures::pooled::{PooledFigure, pool};
 use crate::run::{RunOptions, RunOutcome, run, story};
 use crate::scenario::settings::DERIVING;
 use crate::scenario::{Scenario, ScenarioError, document};

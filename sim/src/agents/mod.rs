@@ -38,8 +38,8 @@ use self::fleet::{AgentFleet, GivenAnswer};
 use self::model::ModelEffect;
 use self::one_machine::OneMachineHistory;
 use self::plan::{AgentFault, BUSY_FOR, HistoryPlan};
-use crate::report::panic_message;
-use crate::trace::DisplayTime;
+use crate::experiment::report::panic_message;
+use crate::world::trace::DisplayTime;
 use process::{AgentAnswer, AgentProcess};
 
 /// The number of clients in a history.

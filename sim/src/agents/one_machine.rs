@@ -24,8 +24,8 @@ use super::fleet::AgentFleet;
 use super::model::REASON;
 use super::plan::{AgentFault, ENDING, HistoryPlan};
 use super::process::{AgentAnswer, AgentProcess, AgentRequest, LocalRequest};
-use crate::trace::DisplayTime;
 use crate::world::HostIndex;
+use crate::world::trace::DisplayTime;
 
 const AGENT: HostIndex = 0;
 const OTHER_AGENT: HostIndex = 1;

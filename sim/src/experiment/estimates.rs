@@ -8,7 +8,7 @@ use tidings_core::settings::profile::Profile;
 use tidings_core::wire::SEAL_BYTES;
 
 use super::{Measurement, crash, idle};
-use crate::link::Preset;
+use crate::world::link::Preset;
 use crate::world::{HostSoftware, World, WorldConfig};
 
 /// Number of crashes from which the detection time is measured.

@@ -8,7 +8,7 @@ use tidings_core::messaging::limits::{MESSAGE_BYTES_MAX, MessageRetention};
 use tidings_core::time::Time;
 
 use super::{Measurement, join, settle};
-use crate::units::Size;
+use crate::scenario::units::Size;
 use crate::world::{HostIndex, IdentitiesConfig, MessagingAction, MessagingLoad, SIMULATED_TOPIC, World};
 
 /// A trial has this many steps. Each may begin or end a fault, and lets programs act.

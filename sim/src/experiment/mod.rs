@@ -1,9 +1,12 @@
 //! Experiments: each changes or breaks something in a simulated cluster, measures the effect, and compares it with
 //! targets.
 
+pub mod compare;
 mod estimates;
 mod identities;
 mod messaging;
+pub mod oracle;
+pub mod report;
 mod start;
 
 use std::fmt;
@@ -14,8 +17,8 @@ use rand::seq::SliceRandom;
 use tidings_core::records::{Endpoint, Instance, Key};
 use tidings_core::time::Time;
 
-use crate::link::Preset;
 use crate::world::check;
+use crate::world::link::Preset;
 use crate::world::{HostIndex, HostTraffic, World, WorldConfig};
 pub(crate) use estimates::estimate_accuracy;
 use start::start_nodes;

@@ -16,16 +16,16 @@ use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use toml::Spanned;
 
-use crate::fault::RestartWith;
-use crate::foca_node::FocaSettings;
-use crate::hosts::HostSelector;
-use crate::link::{LinkConfig, Preset};
 use crate::run::{RunOptions, RunOutcome, run};
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::timeline::{Churn, ClockRate, ClockStep, CutDirection, LossAt, Register, Reroute, Slow, Step};
+use crate::scenario::units::{Rate, Share, Size, Span};
 use crate::scenario::{ModeName, Scenario, Settle, Topology, TuningSpec, Workload};
 use crate::sweep::progress;
-use crate::timeline::{Churn, ClockRate, ClockStep, CutDirection, LossAt, Register, Reroute, Slow, Step};
-use crate::units::{Rate, Share, Size, Span};
 use crate::world::IdentitiesConfig;
+use crate::world::fault::RestartWith;
+use crate::world::foca_node::FocaSettings;
+use crate::world::link::{LinkConfig, Preset};
 
 pub use overlapping::draw_overlapping;
 

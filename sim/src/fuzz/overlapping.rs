@@ -13,13 +13,13 @@ use rand::{RngExt, SeedableRng};
 use toml::Spanned;
 
 use super::{FaultKind, draw};
-use crate::fault::RestartWith;
-use crate::hosts::HostSelector;
-use crate::link::Preset;
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::timeline::{CutDirection, LossAt, Step};
+use crate::scenario::units::{Share, Span};
 use crate::scenario::{Scenario, Workload};
-use crate::timeline::{CutDirection, LossAt, Step};
-use crate::units::{Share, Span};
 use crate::world::HostIndex;
+use crate::world::fault::RestartWith;
+use crate::world::link::Preset;
 
 /// The sizes of the cluster at its start.
 const SIZES: [usize; 10] = [2, 2, 2, 3, 3, 3, 4, 5, 8, 16];

@@ -4,9 +4,9 @@ use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
 use super::FaultKind;
-use crate::hosts::HostSelector;
-use crate::timeline::{CutDirection, Step};
-use crate::units::Span;
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::timeline::{CutDirection, Step};
+use crate::scenario::units::Span;
 
 /// Share of the random scenarios with a kind of fault that also get its recurring form.
 const RECURRING_SHARE: f64 = 0.4;

@@ -11,8 +11,8 @@ mod unversioned_tune;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
-use crate::fault_figures::{FaultFigure, FaultNumber};
-use crate::glossary::meaning;
+use crate::figures::fault_figures::{FaultFigure, FaultNumber};
+use crate::figures::glossary::meaning;
 use crate::tune::TuneAdvice;
 use result_file::ResultText;
 use runs::RunComparison;

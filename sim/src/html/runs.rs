@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use tidings_core::settings::SETTINGS;
 
 use super::{escape, explanation, fault_legend, table, timeline, title};
-use crate::fault_figures::{FaultFigure, FaultNumber, MEASURED_STEPS_MAX};
-use crate::glossary::{unlisted_members, with_unit};
+use crate::figures::fault_figures::{FaultFigure, FaultNumber, MEASURED_STEPS_MAX};
+use crate::figures::glossary::{unlisted_members, with_unit};
 use crate::run::{RunFrames, RunOutcome, story};
 use crate::scenario::{Scenario, about, first_sentence};
 use crate::sweep::{in_words, is_field_of_scenario};

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{LEFT, WIDTH, axes, escape, explanation, fault_legend, table, title};
-use crate::pooled::PooledFigure;
+use crate::figures::pooled::PooledFigure;
 use crate::sweep::{SHOWN, SweepResult, fault_table, in_words};
 
 /// The charts: each has the first of these figures that was measured on its vertical axis, and another beside it.

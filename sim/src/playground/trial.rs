@@ -8,7 +8,7 @@ use tidings_core::settings::estimate::{Conditions, Estimate};
 use tidings_core::settings::profile::Profile;
 use tidings_core::settings::{self, SettingValue};
 
-use crate::units::Span;
+use crate::scenario::units::Span;
 
 /// A longer pause is as good as a crash, and the playground has buttons for those.
 const PAUSE_MAX: Span = Span::from_millis(10_000);

@@ -9,7 +9,7 @@ use tidings_core::time::Time;
 
 use super::Runner;
 use super::learning::learnable_pause;
-use crate::timeline::Step;
+use crate::scenario::timeline::Step;
 use crate::world::HostIndex;
 
 /// The time in which the pauses of one period happen, and in which the last figures reach all that need them.

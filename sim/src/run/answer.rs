@@ -3,12 +3,12 @@
 use std::fmt;
 
 use super::{RunOutcome, story};
-use crate::fault_figures::{FaultFigure, FaultNumber};
-use crate::glossary::{meaning, unlisted_members, with_unit};
-use crate::library::wrap;
-use crate::pooled::{PooledFigure, pool};
+use crate::figures::fault_figures::{FaultFigure, FaultNumber};
+use crate::figures::glossary::{meaning, unlisted_members, with_unit};
+use crate::figures::pooled::{PooledFigure, pool};
+use crate::scenario::library::wrap;
+use crate::scenario::timeline::Step;
 use crate::scenario::{Expect, Scenario};
-use crate::timeline::Step;
 
 /// Width of a sentence, so that it fits a terminal with its dash.
 const COLUMNS: usize = 78;

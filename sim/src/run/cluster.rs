@@ -11,12 +11,12 @@ use tidings_core::time::Time;
 
 use super::cuts::{OneWayCut, OneWayCuts};
 use super::programs::{ProgramAction, ScenarioPrograms};
-use crate::fault::{ActiveFault, RestartWith, WorldFault, pairs};
-use crate::hosts::HostSelector;
-use crate::link::{Delay, LinkConfig};
-use crate::queue::Queue;
 use crate::scenario::Scenario;
-use crate::timeline::Step;
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::timeline::Step;
+use crate::world::fault::{ActiveFault, RestartWith, WorldFault, pairs};
+use crate::world::link::{Delay, LinkConfig};
+use crate::world::queue::Queue;
 use crate::world::{HostIndex, MessagingAction, MessagingLoad, World, WorldConfig};
 
 /// Interval at which a lying member sends forged gossip (scenario step `lie`).

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tidings_core::time::Time;
 
 use super::metrics::RunMetrics;
-use crate::statistics::quantile;
+use crate::figures::statistics::quantile;
 use crate::world::{HostIndex, World};
 
 /// A one-way cut: the directed pairs of hosts (sender, receiver) that it separates, its beginning and its end.

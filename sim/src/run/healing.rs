@@ -6,8 +6,8 @@ use std::time::Duration;
 use tidings_core::records::{Key, Owner, Version};
 use tidings_core::time::Time;
 
-use crate::process::Process;
 use crate::world::check;
+use crate::world::process::Process;
 use crate::world::{ClusterHosts, HostIndex, RegisteredInstances, World};
 
 type InstanceVersions = BTreeMap<(Owner, Key), Version>;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tidings_core::node::Node;
 use tidings_core::time::Time;
 
-use crate::link::LinkConfig;
+use crate::world::link::LinkConfig;
 use crate::world::{HostIndex, World};
 
 /// For how long the traffic is measured at least. A member is probed twice in this time, on the ring and by SWIM.

@@ -7,9 +7,9 @@ use tidings_core::detector::{STALL_FIGURE_MAX, STALL_PERIOD};
 use tidings_core::time::Time;
 
 use super::metrics::RunMetrics;
-use crate::hosts::HostSelector;
 use crate::scenario::Scenario;
-use crate::timeline::Step;
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::timeline::Step;
 use crate::world::World;
 
 /// Follows a run from the beginning of its timeline.

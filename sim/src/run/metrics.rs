@@ -6,9 +6,9 @@ use std::time::Duration;
 use tidings_core::counters::Counters;
 use tidings_core::time::Time;
 
-use crate::glossary::{self, Statistic};
-use crate::pooled::FigureBasis;
-use crate::statistics::{quantile, sorted, suffice_for};
+use crate::figures::glossary::{self, Statistic};
+use crate::figures::pooled::FigureBasis;
+use crate::figures::statistics::{quantile, sorted, suffice_for};
 use crate::world::check;
 use crate::world::reachability_log::DETECTION_IGNORED;
 use crate::world::report_log::{ProcessCrash, ReportAccuracy, ReportLog};

@@ -1,16 +1,19 @@
 //! Runs one scenario: starts the hosts, applies the timeline and the workload, ends all faults, checks that the cluster
 //! converges again, and records metrics.
 
+mod acquaintance;
 mod ageing;
 mod answer;
 mod calls;
 mod cluster;
 mod cuts;
+mod dead_members;
 mod frames;
 mod healing;
 mod idle;
 pub(crate) mod learning;
 mod metrics;
+pub mod missing_members;
 mod programs;
 mod retries;
 pub(crate) mod story;
@@ -30,13 +33,13 @@ use serde::Serialize;
 use tidings_core::node::Tuning;
 use tidings_core::time::Time;
 
-use crate::fault_figures::FaultNumber;
-use crate::glossary;
-use crate::pooled::FigureBasis;
-use crate::report::panic_message;
+use crate::experiment::report::panic_message;
+use crate::figures::fault_figures::FaultNumber;
+use crate::figures::glossary;
+use crate::figures::pooled::FigureBasis;
+use crate::scenario::timeline::Step;
+use crate::scenario::units::Span;
 use crate::scenario::{ModeName, Scenario};
-use crate::timeline::Step;
-use crate::units::Span;
 use crate::world::World;
 use crate::world::check;
 use calls::CallMeter;

@@ -1,8 +1,8 @@
 //! The timeline of a scenario in words.
 
-use crate::hosts::HostSelector;
 use crate::scenario::Scenario;
-use crate::timeline::Step;
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::timeline::Step;
 
 /// How many steps are told. A rolling restart has a hundred.
 pub(crate) const TOLD_STEPS: usize = 8;

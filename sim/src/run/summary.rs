@@ -7,7 +7,7 @@ use rayon::prelude::*;
 
 use super::answer::Answer;
 use super::{RunOptions, RunOutcome, run};
-use crate::pooled::{PooledFigure, pool};
+use crate::figures::pooled::{PooledFigure, pool};
 use crate::scenario::Scenario;
 use crate::sweep;
 

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::metrics::RunMetrics;
-use crate::statistics::quantile;
+use crate::figures::statistics::quantile;
 use crate::world::{HostTraffic, World};
 
 /// How many of the last samples show the traffic at the end of the timeline. Single seconds differ too much.

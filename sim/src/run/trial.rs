@@ -14,11 +14,11 @@ use tidings_core::time::Time;
 use super::cluster::PlannedAction;
 use super::learning::{LearningWatch, learnable_pause};
 use super::{RunOptions, Runner};
-use crate::fault::{WorldFault, pairs};
-use crate::report::panic_message;
+use crate::experiment::report::panic_message;
 use crate::scenario::Scenario;
-use crate::timeline::Step;
-use crate::units::Span;
+use crate::scenario::timeline::Step;
+use crate::scenario::units::Span;
+use crate::world::fault::{WorldFault, pairs};
 use crate::world::report_log::ProcessCrash;
 use crate::world::{CallTier, HostIndex, World};
 

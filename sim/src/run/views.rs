@@ -8,8 +8,8 @@ use tidings_core::time::Time;
 use super::metrics::RunMetrics;
 use super::retries::FutileExchanges;
 use super::unlisted::UnlistedMembers;
-use crate::dead_members::DeadMembers;
-use crate::missing_members::Outages;
+use crate::run::dead_members::DeadMembers;
+use crate::run::missing_members::Outages;
 use crate::world::check;
 use crate::world::{ClusterHosts, HostIndex, World};
 

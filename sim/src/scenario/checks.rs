@@ -12,10 +12,10 @@ use super::limits::{
     SCENARIO_REGIONS_MAX, WORKLOAD_ACTIONS_MAX,
 };
 use super::{Expect, ModeName, Scenario};
-use crate::hosts::{HostSelector, KnownHosts};
-use crate::link::{LinkConfig, Network, NetworkLinks};
-use crate::timeline::Step;
-use crate::units::{Size, Span};
+use crate::scenario::hosts::{HostSelector, KnownHosts};
+use crate::scenario::timeline::Step;
+use crate::scenario::units::{Size, Span};
+use crate::world::link::{LinkConfig, Network, NetworkLinks};
 use crate::world::{MessagingLoad, RegionsConfig, SIMULATED_TOPIC};
 
 const AT_ONCE: Span = Span::from_secs(0);

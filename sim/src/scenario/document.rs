@@ -11,8 +11,8 @@ use toml::de::{DeTable, DeValue, Deserializer};
 use super::limits::LIST_ENTRIES_MAX;
 use super::settings::{DERIVING, current_name, unquoted};
 use super::{Scenario, ScenarioError, checks};
-use crate::glossary;
-use crate::link::{LinkConfig, Preset};
+use crate::figures::glossary;
+use crate::world::link::{LinkConfig, Preset};
 
 /// The place of a value that does not come from the file.
 const NOWHERE: Range<usize> = usize::MAX..usize::MAX;

@@ -3,7 +3,7 @@
 
 use tidings_core::records::limits::RECORD_BYTES_MAX;
 
-use crate::units::{Size, Span};
+use crate::scenario::units::{Size, Span};
 
 /// Maximum number of hosts, those that join later included. Memory grows with the square of their number.
 pub const SCENARIO_HOSTS_MAX: usize = 10_000;

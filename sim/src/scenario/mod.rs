@@ -5,9 +5,16 @@
 
 mod checks;
 pub(crate) mod document;
+pub mod hosts;
+pub mod library;
 pub mod limits;
+#[cfg(test)]
+mod mechanisms;
 pub(crate) mod settings;
+pub mod timeline;
+pub mod units;
 pub mod warnings;
+pub(crate) mod words;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,11 +22,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use toml::Spanned;
 
-use crate::foca_node::FocaSettings;
-use crate::hosts::HostSelector;
-use crate::link::{LinkConfig, Network, Preset};
-use crate::timeline;
-use crate::units::{Share, Size, Span};
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::units::{Share, Size, Span};
+use crate::world::foca_node::FocaSettings;
+use crate::world::link::{LinkConfig, Network, Preset};
 use crate::world::{HostSoftware, IdentitiesConfig, MessagingLoad, RegionsConfig};
 
 pub use settings::TuningSpec;
@@ -38,7 +44,7 @@ pub struct Scenario {
     pub known_to_fail: Option<String>,
     /// Whether the scenario was generated at random. Then it is no error if a step is no longer possible.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(deserialize_with = "crate::words::boolean")]
+    #[serde(deserialize_with = "crate::scenario::words::boolean")]
     pub drawn: bool,
     /// The hosts, and the network between them.
     pub topology: Topology,
@@ -87,7 +93,7 @@ pub enum ModeName {
 
 impl<'de> Deserialize<'de> for ModeName {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        crate::words::word(deserializer, &[("tidings", Self::Tidings), ("foca", Self::Foca)])
+        crate::scenario::words::word(deserializer, &[("tidings", Self::Tidings), ("foca", Self::Foca)])
     }
 }
 
@@ -121,7 +127,7 @@ pub struct Topology {
     pub rests: Span,
     /// Whether all members know each other from the start, without a join.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(deserialize_with = "crate::words::boolean")]
+    #[serde(deserialize_with = "crate::scenario::words::boolean")]
     pub preloaded: bool,
     /// Properties of all links, in place of those of the preset. [`Scenario::parse`] takes those that a file does not
     /// name from the preset. The preset's round-trip times between zones still apply.

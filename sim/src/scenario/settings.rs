@@ -9,7 +9,7 @@ use tidings_core::settings::old_names;
 use tidings_core::settings::profile::Profile;
 use tidings_core::settings::{SETTINGS, Setting, SettingValue};
 
-use crate::units::Span;
+use crate::scenario::units::Span;
 
 /// The settings from which the others are derived. As in `tidings.toml`, they may also stand at the top level.
 pub(crate) const DERIVING: [&str; 2] = ["profile", "detect_within"];

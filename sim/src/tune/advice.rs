@@ -13,9 +13,9 @@ use super::settings::{PauseSettings, TunedSettings};
 use super::small_cluster::smaller;
 use super::timing::ProbeTiming;
 use super::wishes::{Wish, WishLimits};
-use crate::link::Network;
 use crate::run::trial::ClusterStart;
-use crate::units::Span;
+use crate::scenario::units::Span;
+use crate::world::link::Network;
 
 /// A longer round trip leads to another region. The zones of one region are a few milliseconds apart.
 const REGION_RTT_MAX: Span = Span::from_millis(20);

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::forced_losses::ForcedLossFigures;
 use super::forced_pauses::ForcedPauseFigures;
 use super::wishes::{HOURS_PER_MONTH, Wish, WishLimits};
+use crate::figures::statistics::{count_above, count_below, quantile_above, quantile_below, sorted};
 use crate::run::trial::MemberTraffic;
-use crate::statistics::{count_above, count_below, quantile_above, quantile_below, sorted};
 
 /// Number of crashes from which the 99th percentile is stated. If more than one crash in a hundred were slower than the
 /// slowest of these, it would have shown with a probability of 95 % (1 - 0.99^300).
@@ -242,7 +242,7 @@ mod tests {
     fn a_wish_for_ejections_is_met_only_if_the_limits_of_all_causes_together_meet_it() {
         let required = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 5.0, bytes_per_s: 1e3 };
         let verdict = |months: f64, simulated, ejections| {
-            let lasts = crate::units::Span::from_secs(2);
+            let lasts = crate::scenario::units::Span::from_secs(2);
             let pauses = ForcedPauseFigures { lasts, per_month: 1e3, simulated, ejections, members: Some(1) };
             let hours = months * HOURS_PER_MONTH;
             let figures = TimingFigures { hours, forced_pauses: vec![pauses], ..TimingFigures::default() };

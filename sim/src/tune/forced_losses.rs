@@ -13,10 +13,10 @@ use tidings_core::time::Time;
 
 use super::forced_pauses::MEMBER_CALM_FOR;
 use super::wishes::HOURS_PER_MONTH;
-use crate::link::NetworkLinks;
+use crate::figures::statistics::count_below;
 use crate::run::trial;
 use crate::scenario::Scenario;
-use crate::statistics::count_below;
+use crate::world::link::NetworkLinks;
 
 const TRIALS: u64 = 300;
 
@@ -116,7 +116,7 @@ mod tests {
     use tidings_core::detector::DetectorMechanism::{Helpers, MeasuredLoss, RefutationWait, Retries, SecondSuspicion};
 
     use super::*;
-    use crate::statistics::count_above;
+    use crate::figures::statistics::count_above;
 
     fn scenario(nodes: usize, loss: &str, tuning: &str) -> Scenario {
         let text = format!(
@@ -131,7 +131,7 @@ mod tests {
         let mut lossy = scenario(10, "1%", "");
         let figures = measure(&lossy, 30.0, 1.0, 1).expect("it runs").expect("the losses are independent");
         assert!(figures.ejections_below().is_some_and(|limit| limit <= 0.1), "{figures:?}");
-        lossy.topology.network = crate::link::Preset::Mobile;
+        lossy.topology.network = crate::world::link::Preset::Mobile;
         assert!(measure(&lossy, 30.0, 1.0, 1).expect("it runs").is_none());
     }
 

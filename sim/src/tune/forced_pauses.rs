@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::wishes::HOURS_PER_MONTH;
 use super::world::{is_steady, is_steady_step};
+use crate::figures::statistics::{count_above, count_below};
 use crate::run::trial::{self, LifeTrial};
+use crate::scenario::timeline::Step;
+use crate::scenario::units::Span;
 use crate::scenario::{Scenario, Workload};
-use crate::statistics::{count_above, count_below};
-use crate::timeline::Step;
-use crate::units::Span;
 
 /// The least time between the end of a simulated pause and the next one, in which all reports are made and refuted.
 const CALM_BETWEEN: Duration = Duration::from_secs(5);

@@ -16,8 +16,8 @@ use super::world::{is_steady, paused_at_random};
 use crate::run::learning::{has_unlearnable_pause, pauses_to_learn};
 use crate::run::trial::{self, ClusterStart, FIRST_CRASH_AFTER, MemberTraffic, TrialParts};
 use crate::scenario::Scenario;
-use crate::timeline::Step;
-use crate::units::Span;
+use crate::scenario::timeline::Step;
+use crate::scenario::units::Span;
 
 /// Number of crashes in the first measurement of each setting.
 const SURVEY_CRASHES: usize = 30;

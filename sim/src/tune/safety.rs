@@ -11,10 +11,10 @@ use tidings_core::detector::DetectorSettings;
 use tidings_core::node::Tuning;
 
 use super::measure::TrialObserver;
-use crate::library;
 use crate::run::{RunOptions, run};
+use crate::scenario::library;
+use crate::scenario::units::Span;
 use crate::scenario::{Scenario, TuningSpec};
-use crate::units::Span;
 
 /// The metrics whose limits say that the members were right, at whatever speed.
 const CORRECTNESS_FIGURES: &[&str] = &[

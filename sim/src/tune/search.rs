@@ -23,7 +23,7 @@ use super::wishes::{TuneRequirements, Wish, WishLimits, WishRanking};
 use super::workload::SearchedCluster;
 use crate::run::trial::HEADER_BYTES;
 use crate::scenario::Scenario;
-use crate::units::Span;
+use crate::scenario::units::Span;
 
 /// Each confirmation begins this many seeds after the one before, and the first as many after the search.
 const SEEDS_APART: u64 = 1_000_000;

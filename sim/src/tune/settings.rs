@@ -9,8 +9,8 @@ use tidings_core::node::Tuning;
 
 use super::timing::ProbeTiming;
 use super::world::PauseKind;
+use crate::scenario::units::Span;
 use crate::scenario::{Scenario, TuningSpec};
-use crate::units::Span;
 
 /// Of each kind of pauses, this many lengths are tried as a setting: the longest ones.
 const LENGTHS_TRIED: usize = 3;

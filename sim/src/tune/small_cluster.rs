@@ -5,8 +5,8 @@ use toml::Spanned;
 
 use super::world::{is_steady, paused_at_random};
 use crate::scenario::Scenario;
-use crate::timeline::Step;
-use crate::units::Span;
+use crate::scenario::timeline::Step;
+use crate::scenario::units::Span;
 
 /// The members of the smaller cluster, unless its zones need more. That is enough for all helpers and control groups.
 const SMALL_MEMBERS: usize = 50;

@@ -7,7 +7,7 @@ use super::figures::{TimingFigures, WishVerdict};
 use super::forced_losses::ForcedLossFigures;
 use super::forced_pauses::ForcedPauseFigures;
 use super::wishes::Wish;
-use crate::units::Span;
+use crate::scenario::units::Span;
 
 impl TuneAdvice {
     /// The heads of the table's columns.

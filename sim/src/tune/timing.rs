@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tidings_core::node::Tuning;
 
-use crate::units::Span;
+use crate::scenario::units::Span;
 
 /// The values of one decade that are tried, in tenths.
 const ROUND_VALUES: [u64; 7] = [10, 15, 20, 30, 40, 60, 80];

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::units::{Rate, Span};
+use crate::scenario::units::{Rate, Span};
 
 /// The times that a rate of ejections is given for, each with its hours.
 const PERIODS: [(&str, f64); 4] = [("hour", 1.0), ("day", 24.0), ("week", 168.0), ("month", HOURS_PER_MONTH)];

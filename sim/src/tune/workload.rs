@@ -6,8 +6,8 @@ use std::time::Duration;
 use super::small_cluster::without_join;
 use super::world::is_steady;
 use crate::run::trial::{self, MemberTraffic};
+use crate::scenario::units::Span;
 use crate::scenario::{Scenario, Workload};
-use crate::units::Span;
 
 /// A steady timeline is simulated until there were this many actions, within these times.
 const ACTIONS: f64 = 300.0;

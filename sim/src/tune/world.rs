@@ -6,12 +6,12 @@ use std::time::Duration;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::link::Preset;
 use crate::run::trial::FIRST_CRASH_AFTER;
 use crate::scenario::limits::SCENARIO_HOSTS_MAX;
+use crate::scenario::timeline::Step;
+use crate::scenario::units::{Share, Span};
 use crate::scenario::{ModeName, Scenario, Workload};
-use crate::timeline::Step;
-use crate::units::{Share, Span};
+use crate::world::link::Preset;
 
 /// The round trip within a zone, if the one between zones is longer. Usual between the hosts of one data centre.
 const RTT_WITHIN_ZONE: Duration = Duration::from_micros(300);

@@ -7,7 +7,7 @@ use tidings_core::node::Node;
 
 use super::host::{SimulatedHost, moved};
 use super::{HostIndex, World, WorldEvent};
-use crate::process::Process;
+use crate::world::process::Process;
 
 /// What a member finds on a host that has lost its address: the bridge of Docker, which is the same on every host.
 const BRIDGE: IpAddr = IpAddr::V4(Ipv4Addr::new(172, 17, 0, 1));

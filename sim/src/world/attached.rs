@@ -7,7 +7,7 @@ use tidings_core::time::ClockReading;
 use tidings_core::time::Time;
 
 use super::{HostIndex, World};
-use crate::process::Process;
+use crate::world::process::Process;
 
 impl World {
     /// From now on, keeps the events of each input for [`take_events`](Self::take_events).

@@ -5,7 +5,7 @@ use tidings_core::membership::{MemberState, Peer};
 use tidings_core::time::Time;
 
 use super::{HostIndex, World};
-use crate::process::Process;
+use crate::world::process::Process;
 
 /// The priority that a caller gives to a member of its view.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

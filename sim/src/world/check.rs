@@ -16,8 +16,8 @@ use tidings_core::node::{ORPHANS_MAX, QueueLengths};
 use tidings_core::records::rumors::RUMORS_MAX;
 use tidings_core::records::{Key, Owner, Version};
 
-use crate::link::DATAGRAM_BYTES_MAX;
-use crate::process::Process;
+use crate::world::link::DATAGRAM_BYTES_MAX;
+use crate::world::process::Process;
 use crate::world::{ClusterHosts, HostIndex, World, member_states};
 
 /// A live record in a node's view: its owner, its key and its version.

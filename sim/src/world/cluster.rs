@@ -7,7 +7,7 @@ use tidings_core::membership::roster::fingerprint_of;
 use tidings_core::records::{Key, Owner};
 
 use super::{HostIndex, World};
-use crate::process::Process;
+use crate::world::process::Process;
 
 /// Which host is in which cluster. Hosts are assigned to the clusters in turn, as to zones.
 #[derive(Clone, Copy, Debug)]

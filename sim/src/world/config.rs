@@ -5,8 +5,8 @@ use std::sync::Arc;
 use tidings_core::node::Tuning;
 
 use super::Machine;
-use crate::foca_node::FocaSettings;
-use crate::link::Network;
+use crate::world::foca_node::FocaSettings;
+use crate::world::link::Network;
 
 /// The software that runs on the hosts of a world.
 #[derive(Clone, Debug)]

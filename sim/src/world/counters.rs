@@ -2,7 +2,7 @@
 
 use std::ops::Sub;
 
-use crate::link::DatagramFate;
+use crate::world::link::DatagramFate;
 
 /// What a host has sent. Sizes are UDP payloads, and the traffic of QUIC is estimated.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]

@@ -11,7 +11,7 @@ use tidings_core::wire::{FALSE_STATEMENTS, WIRE_REQUIRED, forge};
 
 use super::host::{LocalClock, ProcessPause, SimulatedHost, moved};
 use super::{HostIndex, World, WorldEvent};
-use crate::link::LinkConfig;
+use crate::world::link::LinkConfig;
 
 /// How many events may wait for a frozen or blocked process. Further datagrams are dropped, as with a socket buffer of
 /// some 200 KiB.

@@ -9,8 +9,8 @@ use tidings_core::time::Time;
 
 use super::host::{ProcessPause, SimulatedHost};
 use super::{ClusterLayout, HostIndex};
-use crate::link::NetworkLinks;
-use crate::process::Process;
+use crate::world::link::NetworkLinks;
+use crate::world::process::Process;
 
 /// How long a host still counts as anomalous after a fault of its own has ended: the time that a cluster may take to
 /// settle.

@@ -15,7 +15,7 @@ use tidings_core::view::{Service, View};
 use super::check::{HighestVersions, WithdrawnVersions, is_instance};
 use super::event_view::EventView;
 use super::{HostIndex, HostTraffic, WorldEvent};
-use crate::process::Process;
+use crate::world::process::Process;
 
 /// Maximum number of hosts in a world: the address scheme has no room for more.
 pub const HOSTS_MAX: usize = HOSTS_PER_NET * 250;

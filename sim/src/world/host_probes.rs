@@ -8,7 +8,7 @@ use super::event::WorldEvent;
 use super::host::{ProcessPause, SimulatedHost};
 use super::host_table::HostTable;
 use super::transport::{NOTICE_BYTES, Transport};
-use crate::process::Process;
+use crate::world::process::Process;
 
 /// One attempt to connect to the host of a suspect.
 #[derive(Clone, Copy, Debug)]

@@ -14,7 +14,7 @@ use tidings_core::time::Time;
 
 use super::authority::{ALWAYS, IssuedCertificate, SimulatedAuthority};
 use super::{HostIndex, World};
-use crate::process::Process;
+use crate::world::process::Process;
 
 /// The table `[identities]` of a scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]

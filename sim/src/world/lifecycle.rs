@@ -11,8 +11,8 @@ use tidings_core::view::View;
 use super::event_view::EventView;
 use super::host::ProcessPause;
 use super::{HostIndex, HostSoftware, World, WorldEvent};
-use crate::foca_node::FocaNode;
-use crate::process::Process;
+use crate::world::foca_node::FocaNode;
+use crate::world::process::Process;
 
 /// Maximum number of wake-ups of one host at the same simulated time. A node that asks for more would never let time go
 /// on.

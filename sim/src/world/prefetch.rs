@@ -5,7 +5,7 @@
 
 use super::World;
 use super::event::WorldEvent;
-use crate::process::Process;
+use crate::world::process::Process;
 
 const CACHE_LINE_BYTES: usize = 64;
 

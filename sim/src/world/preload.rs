@@ -8,7 +8,7 @@ use tidings_core::membership::Peer;
 use tidings_core::node::Node;
 
 use super::{HostIndex, World};
-use crate::process::Process;
+use crate::world::process::Process;
 
 impl World {
     /// Adds hosts whose members know each other from the start, as if they had joined long ago.

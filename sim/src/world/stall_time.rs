@@ -6,7 +6,7 @@ use std::time::Duration;
 use tidings_core::node::Node;
 
 use super::{HostIndex, World};
-use crate::process::Process;
+use crate::world::process::Process;
 
 impl World {
     /// Ages the stall figures by `span`, in which no member has paused.

@@ -14,9 +14,9 @@ use super::event::WorldEvent;
 use super::host::ProcessPause;
 use super::host_table::HostTable;
 use super::{HostIndex, Machine, WorldConfig, WorldCounters};
-use crate::link::machine::Processors;
-use crate::link::{self, NetworkLinks};
-use crate::queue::Queue;
+use crate::world::link::machine::Processors;
+use crate::world::link::{self, NetworkLinks};
+use crate::world::queue::Queue;
 
 /// How long a process waits for the response to its request.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(5);

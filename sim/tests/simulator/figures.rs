@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use tidings_sim::glossary::{meaning, metrics};
+use tidings_sim::figures::glossary::{meaning, metrics};
 use tidings_sim::html::{RunResult, page};
 use tidings_sim::run::{RunOptions, RunOutcome, RunSummary, run};
 use tidings_sim::scenario::{Expect, Scenario};

@@ -1,7 +1,8 @@
 //! Runs a few scenarios of the library with one seed each, on every push. `tidings-sim run all` runs the whole library.
 
 use tidings_sim::run::{RunOptions, run};
-use tidings_sim::{library, sweep};
+use tidings_sim::scenario::library;
+use tidings_sim::sweep;
 
 /// The seed that every push tries.
 const SEED: u64 = 1;

@@ -4,9 +4,9 @@
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 use tidings_core::time::Time;
-use tidings_sim::link::NetworkLinks;
 use tidings_sim::run::{RunOptions, run};
 use tidings_sim::scenario::Scenario;
+use tidings_sim::world::link::NetworkLinks;
 
 const ALONE: &str = include_str!("../measured/alone.toml");
 const THREE_ZONES: &str = include_str!("../measured/three-zones.toml");

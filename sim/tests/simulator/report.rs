@@ -1,10 +1,11 @@
 //! What people read: the HTML report of runs, and the list of scenarios.
 
-use tidings_sim::glossary::with_unit;
+use tidings_sim::figures::glossary::with_unit;
 use tidings_sim::html::{RunResult, page};
 use tidings_sim::run::{RunOptions, run};
+use tidings_sim::scenario::library;
 use tidings_sim::scenario::{Scenario, about};
-use tidings_sim::{library, sweep};
+use tidings_sim::sweep;
 
 /// A scenario with many kinds of faults.
 const EVERYTHING: &str = r#"# Ten members meet <every> fault. You should see all metrics.

@@ -4,9 +4,9 @@ use std::fs;
 use std::process::Command;
 
 use tidings_sim::html::{ResultFile, RunResult, page};
-use tidings_sim::library;
 use tidings_sim::run::{RunOptions, run};
 use tidings_sim::scenario::Scenario;
+use tidings_sim::scenario::library;
 
 /// Three lines, so that what follows begins in line 4.
 const HEAD: &str = "lasts = \"3s\"\n[topology]\nnodes = 4\n";

@@ -6,12 +6,13 @@ use std::sync::LazyLock;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use tidings_sim::link::{Burst, Delay, LinkConfig, Preset};
 use tidings_sim::run::{RunOptions, run};
 use tidings_sim::scenario::Scenario;
-use tidings_sim::timeline::Step;
-use tidings_sim::units::{Share, Span};
-use tidings_sim::{fuzz, library, sweep};
+use tidings_sim::scenario::library;
+use tidings_sim::scenario::timeline::Step;
+use tidings_sim::scenario::units::{Share, Span};
+use tidings_sim::world::link::{Burst, Delay, LinkConfig, Preset};
+use tidings_sim::{fuzz, sweep};
 
 const HEAD: &str = "lasts = \"3s\"\n[topology]\nnodes = 6\n";
 

@@ -1,7 +1,7 @@
 //! Runs a few seeds of each experiment, to notice regressions. For hundreds of seeds use `tidings-sim experiment all`.
 
+use tidings_sim::experiment::report::run_seeds;
 use tidings_sim::experiment::{ALL, ExperimentOptions};
-use tidings_sim::report::run_seeds;
 
 /// The first seed that every push tries. A machine that searches for bugs uses other seeds.
 const FROM: u64 = 1;

@@ -9,7 +9,7 @@ use tidings_core::node::{Node, Tuning};
 use tidings_core::records::{Instance, Key};
 use tidings_core::view::{KeepReason, LookupError, ViewReader};
 use tidings_sim::experiment::{self, Measurement};
-use tidings_sim::link::Preset;
+use tidings_sim::world::link::Preset;
 use tidings_sim::world::{HostSoftware, Machine};
 use tidings_sim::{HostIndex, World, WorldConfig, check};
 

@@ -9,7 +9,7 @@ use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
 
 use super::{Measurement, WEB};
-use crate::trace::DisplayTime;
+use crate::world::trace::DisplayTime;
 use crate::world::{HostIndex, World, check};
 
 /// Looks at each view of an honest member after each of its changes.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::fault_figures::FaultNumber;
+use crate::figures::fault_figures::FaultNumber;
 use crate::world::{HostIndex, World};
 
 /// `None` if no step with figures of its own is the cause.

@@ -11,7 +11,7 @@ mod totals;
 
 use tidings_core::time::Time;
 
-use crate::fault_figures::FaultNumber;
+use crate::figures::fault_figures::FaultNumber;
 use crate::world::report_log::StartKey;
 use crate::world::{HostIndex, World};
 use caller::CallingMember;

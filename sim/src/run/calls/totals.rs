@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tidings_core::time::Time;
 
-use crate::fault_figures::{FaultFigure, FaultNumber};
+use crate::figures::fault_figures::{FaultFigure, FaultNumber};
 use crate::run::metrics::{RunMetrics, ms};
 
 /// Calls are counted in seconds of one caller.

@@ -20,8 +20,8 @@ use tidings_core::node::Node;
 use tidings_core::time::Time;
 
 use super::{HostIndex, World};
-use crate::process::Process;
-use crate::units::Size;
+use crate::scenario::units::Size;
+use crate::world::process::Process;
 use deliveries::DeliveryModel;
 use notices::NoticeModel;
 use queries::QueryModel;

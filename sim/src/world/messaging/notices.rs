@@ -6,7 +6,7 @@ use std::time::Duration;
 use tidings_core::messaging::Missed;
 use tidings_core::time::Time;
 
-use crate::process::Process;
+use crate::world::process::Process;
 use crate::world::{HostIndex, World};
 
 /// A subscriber must have a notice this long after the last path from a publisher has closed: the three seconds of the

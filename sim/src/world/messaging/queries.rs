@@ -9,7 +9,7 @@ use tidings_core::messaging::{AnswerError, AskedQuery, OutgoingQuery, QueryAnswe
 use tidings_core::time::Time;
 
 use super::{MessagingFigures, data_of};
-use crate::units::Size;
+use crate::scenario::units::Size;
 use crate::world::HostIndex;
 
 #[derive(Default, Debug)]

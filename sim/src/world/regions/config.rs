@@ -4,7 +4,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize};
 use tidings_core::grammar::split_list;
 
-use crate::units::{Share, Span};
+use crate::scenario::units::{Share, Span};
 use crate::world::ClusterLayout;
 
 /// Several clusters, and the gateways between them.

@@ -20,7 +20,7 @@ use tidings_core::view::Service;
 
 use super::report_log::ReportLog;
 use super::{HostIndex, World};
-use crate::link::{Delay, LinkConfig};
+use crate::world::link::{Delay, LinkConfig};
 use answers::AnswerCounts;
 
 pub(super) use answers::AnswerLog;

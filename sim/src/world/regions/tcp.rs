@@ -8,10 +8,10 @@ use rand::RngExt;
 use tidings_core::sources::ExportMessage;
 
 use super::GatewayEvent;
-use crate::link::{self, DATAGRAM_BYTES_MAX};
 use crate::world::HostIndex;
 use crate::world::host::ProcessPause;
 use crate::world::host_table::HostTable;
+use crate::world::link::{self, DATAGRAM_BYTES_MAX};
 use crate::world::transport::Transport;
 
 /// The last message before the first data: TCP and TLS 1.3 take a round trip each, and then comes the request.

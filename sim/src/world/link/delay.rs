@@ -6,7 +6,7 @@ use rand::{Rng, RngExt};
 use rand_distr::{Distribution, LogNormal, Normal};
 use serde::{Deserialize, Serialize};
 
-use crate::units::Span;
+use crate::scenario::units::Span;
 
 /// The longest delay that is drawn. Some distributions have endless tails, which no real network has.
 const DELAY_MAX: Duration = Duration::from_secs(30);

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::fault_figures::{FaultFigure, FaultNumber};
-use crate::units::{Share, Span};
+use crate::figures::fault_figures::{FaultFigure, FaultNumber};
+use crate::scenario::units::{Share, Span};
 use tidings_core::spelling::nearest_within;
 
 /// A metric in words.

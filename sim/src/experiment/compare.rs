@@ -4,7 +4,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use crate::report::{ExperimentResults, MeasurementSummary};
+use crate::experiment::report::{ExperimentResults, MeasurementSummary};
 use crate::text_file;
 
 /// Smallest ratio of the simulated to the real median at which the two count as alike.

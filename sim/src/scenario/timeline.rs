@@ -5,11 +5,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tidings_core::wire::WIRE_OLDEST;
 
-use crate::fault::{RestartWith, WorldFault};
-use crate::hosts::HostSelector;
+use crate::scenario::hosts::HostSelector;
+use crate::scenario::units::{Share, Size, Span};
 use crate::scenario::{ModeName, Scenario};
-use crate::units::{Share, Size, Span};
 use crate::world::HostIndex;
+use crate::world::fault::{RestartWith, WorldFault};
 
 /// Minimum time between two canaries (test rumors). Members repeat a canary for ten seconds, and the next one must not
 /// be sent before they have stopped.

@@ -1,8 +1,8 @@
 //! Generates the manual's page on the simulator's commands, and checks that it is current.
 
-#[path = "../../tests/support/command_reference.rs"]
+#[path = "../../../../tests/support/command_reference.rs"]
 mod commands;
-#[path = "../../tests/support/page.rs"]
+#[path = "../../../../tests/support/page.rs"]
 mod page;
 
 use std::path::Path;

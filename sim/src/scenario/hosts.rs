@@ -10,9 +10,9 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use serde::de::{self, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::process::Process;
 use crate::scenario::settings::unquoted;
-use crate::units::Share;
+use crate::scenario::units::Share;
+use crate::world::process::Process;
 use crate::world::{HostIndex, World};
 
 /// Maximum number of words in a term, so that a chain of `not` cannot exhaust the stack.
@@ -375,8 +375,8 @@ mod tests {
     use rand::rngs::Xoshiro256PlusPlus;
 
     use super::*;
-    use crate::link::Preset;
     use crate::world::WorldConfig;
+    use crate::world::link::Preset;
 
     fn chosen(text: &str) -> Result<Vec<HostIndex>, HostSelectorError> {
         let mut config = WorldConfig::new(1);

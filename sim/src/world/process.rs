@@ -9,7 +9,7 @@ use tidings_core::records::interner::Interner;
 use tidings_core::records::{Key, Owner, Version};
 use tidings_core::time::Time;
 
-use crate::foca_node::FocaNode;
+use crate::world::foca_node::FocaNode;
 
 /// The process on a host.
 #[derive(Debug)]

@@ -8,10 +8,11 @@ use std::time::Instant;
 use clap::Args;
 use tidings_core::settings::profile::Profile;
 use tidings_sim::scenario::Scenario;
+use tidings_sim::scenario::library;
+use tidings_sim::scenario::units::{Rate, Share, Span};
 use tidings_sim::sweep::{self, Axis};
 use tidings_sim::tune::{self, EjectionRate, Pauses, TuneQuestion, TuneRequirements, TuneWorld, WishRanking};
-use tidings_sim::units::{Rate, Share, Span};
-use tidings_sim::{html, library, text_file};
+use tidings_sim::{html, text_file};
 
 use crate::{CommandFailure, output_files, warn_of_settings};
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tidings_core::membership::MemberState;
 use tidings_core::time::Time;
 
-use crate::acquaintance::AcquaintedGroups;
+use crate::run::acquaintance::AcquaintedGroups;
 use crate::world::{HostIndex, World};
 
 /// How long a healthy member may be missing from a view without interruption, whatever its past.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::units::{Share, Span};
+use crate::scenario::units::{Share, Span};
 use crate::world::{HostIndex, World, WorldCounters};
 
 /// How long a member that drains waits until the other members have confirmed that they know of the drain.
@@ -70,7 +70,10 @@ pub enum RestartWith {
 
 impl<'de> Deserialize<'de> for RestartWith {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        crate::words::word(deserializer, &[("data", Self::Data), ("nothing", Self::Nothing), ("id", Self::Id)])
+        crate::scenario::words::word(
+            deserializer,
+            &[("data", Self::Data), ("nothing", Self::Nothing), ("id", Self::Id)],
+        )
     }
 }
 

@@ -23,7 +23,7 @@ use tidings_core::membership::{Generation, Member, MemberState, NodeId, Peer};
 use tidings_core::node::{QueueLengths, ViewDigest};
 use tidings_core::time::Time;
 
-use crate::units::Span;
+use crate::scenario::units::Span;
 
 /// Interval at which a member that knows no others announces itself again. foca itself does not repeat a lost
 /// announcement.
@@ -34,7 +34,7 @@ const ANNOUNCE_RETRY_AFTER: Duration = Duration::from_secs(1);
 #[serde(default, deny_unknown_fields)]
 pub struct FocaSettings {
     /// Whether the defaults come from `Config::new_wan` and not from `Config::new_lan`.
-    #[serde(deserialize_with = "crate::words::boolean")]
+    #[serde(deserialize_with = "crate::scenario::words::boolean")]
     pub wan: bool,
     /// How long a member stays suspected: this many probe periods, times log10(members). `None`: 4 for LAN, 6 for WAN.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,7 +49,7 @@ pub struct FocaSettings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub indirect_probes: Option<usize>,
     /// Whether members also send periodic gossip and announcements, and not only the gossip on their probes.
-    #[serde(deserialize_with = "crate::words::boolean")]
+    #[serde(deserialize_with = "crate::scenario::words::boolean")]
     pub periodic: bool,
 }
 

@@ -70,7 +70,7 @@ impl Processors {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::link::Preset;
+    use crate::world::link::Preset;
 
     #[test]
     fn work_waits_for_the_first_free_processor() {

@@ -12,10 +12,10 @@ use rand::seq::SliceRandom;
 use rayon::prelude::*;
 use tidings_core::time::Time;
 
-use crate::foca_node::{FocaNode, FocaSettings, ProbeCounts};
-use crate::link::{Delay, LinkConfig, Network};
-use crate::statistics::{mean, quantile};
-use crate::units::{Share, Span};
+use crate::figures::statistics::{mean, quantile};
+use crate::scenario::units::{Share, Span};
+use crate::world::foca_node::{FocaNode, FocaSettings, ProbeCounts};
+use crate::world::link::{Delay, LinkConfig, Network};
 use crate::world::{HostIndex, HostSoftware, World, WorldConfig};
 
 /// The seed of the first simulated world. Each trial has a world with a seed of its own.

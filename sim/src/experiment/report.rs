@@ -13,7 +13,7 @@ use std::thread;
 use serde::{Deserialize, Serialize};
 
 use crate::experiment::{Experiment, ExperimentOptions, Measurement, MeasurementLimit};
-use crate::statistics::{quantile, suffice_for};
+use crate::figures::statistics::{quantile, suffice_for};
 
 /// The result of an experiment with one seed.
 #[derive(Clone, PartialEq, Debug)]

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tidings_core::detector::Rtt;
 use tidings_core::time::Time;
 
-use crate::units::{Rate, Share, Size, Span};
+use crate::scenario::units::{Rate, Share, Size, Span};
 use delay::Sampler;
 
 pub use delay::Delay;

@@ -19,21 +19,23 @@ use std::time::Instant;
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use tidings_core::node::Tuning;
-use tidings_sim::compare::{self, MedianComparison};
+use tidings_sim::experiment::compare::{self, MedianComparison};
+use tidings_sim::experiment::oracle;
+use tidings_sim::experiment::oracle::Anomaly;
+use tidings_sim::experiment::report::{Summary, run_seed, run_seeds};
 use tidings_sim::experiment::{self, Experiment, ExperimentOptions};
-use tidings_sim::foca_node::FocaSettings;
 use tidings_sim::html::{RunResult, page_of_files};
-use tidings_sim::link::Preset;
-use tidings_sim::oracle::Anomaly;
 use tidings_sim::playground::server::PlayServer;
 use tidings_sim::replay::{self, Until};
-use tidings_sim::report::{Summary, run_seed, run_seeds};
 use tidings_sim::run::{PhaseTimer, RunOptions, RunSummary, run};
 use tidings_sim::scenario::Scenario;
+use tidings_sim::scenario::library;
 use tidings_sim::scenario::limits::SCENARIO_HOSTS_MAX;
 use tidings_sim::scenario::warnings::scenario_warnings;
 use tidings_sim::sweep::{self, Axis, RUNS_MAX};
-use tidings_sim::{HostSoftware, agents, library, oracle};
+use tidings_sim::world::foca_node::FocaSettings;
+use tidings_sim::world::link::Preset;
+use tidings_sim::{HostSoftware, agents};
 
 /// Simulate a tidings cluster, and the faults that it may meet, in simulated time.
 ///

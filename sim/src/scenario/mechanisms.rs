@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use rayon::prelude::*;
 use tidings_core::detector::DetectorMechanism;
 
-use crate::library;
 use crate::run::{RunOptions, run};
+use crate::scenario::library;
 
 /// The last cell in the row of a mechanism.
 fn last_cell(mechanism: DetectorMechanism) -> Option<&'static str> {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::machine::Machine;
 use super::{Burst, Delay, LinkConfig, Network};
-use crate::units::{Rate, Share, Size, Span};
+use crate::scenario::units::{Rate, Share, Size, Span};
 
 /// A well-known kind of network, by name.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize)]
@@ -29,7 +29,7 @@ pub enum Preset {
 
 impl<'de> Deserialize<'de> for Preset {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        crate::words::word(deserializer, &Self::ALL)
+        crate::scenario::words::word(deserializer, &Self::ALL)
     }
 }
 

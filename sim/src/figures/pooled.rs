@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::glossary::{self, Statistic, with_unit};
+use crate::figures::glossary::{self, Statistic, with_unit};
+use crate::figures::statistics::{self, Mean, count_below, quantile, suffice_for};
 use crate::run::RunOutcome;
-use crate::statistics::{self, Mean, count_below, quantile, suffice_for};
 
 /// These say nothing about several runs.
 const ONLY_OF_ONE_RUN: [&str; 1] = ["unlisted_host"];
