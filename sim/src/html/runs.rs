@@ -270,7 +270,6 @@ fn settings_of(scenario: &Scenario, seed: u64) -> BTreeMap<String, String> {
     let mut tree = json!(scenario);
     let tuning = scenario.tuning.tuning();
     tree["tuning"] = SETTINGS.iter().map(|setting| (setting.name, setting.value(&tuning).to_string())).collect();
-    tree["regions"] = json!(scenario.regions.as_ref());
     tree["seed"] = seed.into();
     leaves("", &tree).into_iter().collect()
 }

@@ -139,6 +139,9 @@ impl Step {
     /// The error says what is wrong with the step.
     pub(crate) fn check(&self, scenario: &Scenario) -> Result<(), String> {
         let acts = self.acts();
+        if let [one, other, ..] = acts[..] {
+            return Err(format!("a step cannot have both {one} and {other}: write two steps"));
+        }
         let [act] = acts[..] else {
             return Err(format!("a step must have exactly one of {}, not {acts:?}", Self::ACTS.join(", ")));
         };

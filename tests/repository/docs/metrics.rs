@@ -13,7 +13,7 @@ use crate::support::process::Process;
 /// A row stays in its section. A new one follows the row with the most similar name, and can be moved by hand.
 #[test]
 fn the_reference_has_every_metric() {
-    let (_agent, http) = Process::agent("a", &[]);
+    let (_agent, http) = Process::agent("a", &["--dns", "127.0.0.1:0"]);
     let mut rows = rows(&open_metrics(&http));
     assert!(rows.len() > 150, "found only {} metrics", rows.len());
     let page = files("docs", "metrics.md").pop().expect("it is there");

@@ -1,5 +1,5 @@
-//! Runs the [state machine for writes](tidings_registrations) in the member, and carries out what it asks for: it answers
-//! callers, starts the tasks of checks, and wakes the saver.
+//! Runs the [state machine for writes](tidings_registrations) in the member, and carries out what it asks for: it
+//! answers callers, starts the tasks of checks, and wakes the saver.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,7 +1,7 @@
 //! Sessions: the lease of a client, with which all its instances end. This module knows no protocol.
 //!
-//! The [ledger](tidings_registrations::ledger) knows which sessions run, and which instances they have. A protocol without
-//! session ids needs only the [`Lease`] of one instance.
+//! The [ledger](tidings_registrations::ledger) knows which sessions run, and which instances they have. A protocol
+//! without session ids needs only the [`Lease`] of one instance.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -300,6 +300,15 @@ mod tests {
     }
 
     #[test]
+    fn a_check_hides_no_other_key_of_its_table() {
+        for check in ["\"tcp:h:1\"", "[\"tcp:h:1\"]", "{ target = \"tcp:h:1\" }"] {
+            let file =
+                parsed(&format!("[[service]]\nname = \"w\"\naddr = \"h:1\"\ncheck = {check}\n")).expect("it is right");
+            assert_eq!(file.values["service"].0, ["addr=h:1,name=w,check=tcp:h:1"]);
+        }
+    }
+
+    #[test]
     fn a_tuning_table_is_the_settings_of_the_flag() {
         let file =
             parsed("[tuning]\nprobe_interval = \"500ms\"\nprobe_attempts = 5\nindirect_probes = 4\n").expect("right");

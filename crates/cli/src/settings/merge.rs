@@ -235,8 +235,9 @@ impl GivenValues {
     }
 }
 
+/// Whether this is the setting `service`. Other commands have an argument of that name too.
 fn is_service(argument: &Arg) -> bool {
-    argument.get_id() == "service"
+    argument.get_env().is_some_and(|name| name == "TIDINGS_SERVICE")
 }
 
 /// Removes each entry whose key is taken. `keys` has that of each entry.

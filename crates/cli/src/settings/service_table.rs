@@ -36,7 +36,7 @@ pub(super) fn read_all(
 
 #[derive(Default)]
 struct ServiceTable {
-    /// The keys of `--service` with their values, but for the list of checks.
+    /// The keys of `--service` with their values, but for the checks.
     entries: Vec<(String, String)>,
     checks: Vec<WrittenCheck>,
 }
@@ -53,8 +53,9 @@ impl ServiceTable {
         for (name, value) in table {
             let name = name.get_ref();
             match value.get_ref() {
-                DeValue::Array(checks) if name == "check" => {
-                    service.checks = checks.iter().map(|one| read_check(file, one)).collect::<Result<_, _>>()?;
+                _ if name == "check" => {
+                    let checks = one_or_all(value).iter().map(|one| read_check(file, one));
+                    service.checks = checks.collect::<Result<_, _>>()?;
                 }
                 DeValue::Table(inner) => {
                     for (part, one) in inner {

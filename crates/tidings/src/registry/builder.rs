@@ -584,7 +584,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let silent = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
         let peers = vec![(NodeId(2), silent.local_addr().expect("it is bound"))];
-        let open = || crate::store::data_dir::DataDir::open("demo", dir.path(), NodeId(1), 1).expect("it can be used");
+        let open =
+            || crate::store::data_dir::DataDir::open(cluster(), dir.path(), NodeId(1), 1).expect("it can be used");
         open().0.save(NodeId(1), 1, Default::default(), &peers).expect("it is written");
         let a = soon(Registry::builder(cluster(), "a").data_dir(dir.path()).start()).await.expect("it starts");
         soon(a.leave()).await.expect("it leaves");
@@ -630,8 +631,9 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let ahead = unix_ms() / 1_000 + 1_000;
         let fresh = NodeId(unix_ms());
-        let kept =
-            |at| crate::store::data_dir::DataDir::open("demo", dir.path(), fresh, at).expect("it can be used").1.epoch;
+        let kept = |at| {
+            crate::store::data_dir::DataDir::open(cluster(), dir.path(), fresh, at).expect("it can be used").1.epoch
+        };
         kept(10);
         let old_copy = std::fs::read(dir.path().join("member.jsonl")).expect("it is there");
         kept(ahead);
