@@ -27,12 +27,12 @@ pub(crate) fn isolate(given: &mut Variables, environment: &mut Variables) -> Res
     tracing::warn!("{SWITCH} is on, which is for tests: this member joins no cluster, and resolves no call by name");
     let mut names: Vec<String> = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()).collect();
     names.extend(environment.keys().cloned());
-    for name in names {
-        if name.starts_with("TIDINGS_") && !KEPT.contains(&&*name) {
-            environment.insert(name, String::new());
-        }
-    }
     given.retain(|name, _| KEPT.contains(&&**name));
+    for name in names.into_iter().filter(|name| name.starts_with("TIDINGS_") && !KEPT.contains(&&**name)) {
+        environment.insert(name.clone(), String::new());
+        // Only the program may empty the variable of a protection.
+        given.insert(name, String::new());
+    }
     given.insert("TIDINGS_BIND".to_owned(), "127.0.0.1:0".to_owned());
     Ok(true)
 }

@@ -70,7 +70,7 @@ impl Builder {
     /// Like [`from_env`](Self::from_env), but these variables replace those of the environment. An empty one is unset.
     ///
     /// # Errors
-    /// As for `from_env`, or one of these variables has no effect.
+    /// As for `from_env`, or one of these variables has a value without effect.
     pub fn from_env_with(given: &BTreeMap<String, String>) -> Result<Self, EnvError> {
         Self::from_env_copy(&BTreeMap::new(), given)
     }
@@ -102,8 +102,9 @@ impl Builder {
             let is_set = |name: &str| setting(name).is_some_and(|value| !value.is_empty());
             check_protections(&variables, is_read, is_set)?;
         }
-        match given.keys().find(|name| !known.contains(*name)).filter(|_| builder.is_ok()) {
-            Some(name) => {
+        let unknown = given.iter().find(|(name, value)| !value.is_empty() && !known.contains(*name));
+        match unknown.filter(|_| builder.is_ok()) {
+            Some((name, _)) => {
                 let meant = super::misspelt::meant_by(name, &known).map(|meant| format!("; did you mean {meant}?"));
                 let meant = meant.unwrap_or_default();
                 Err(refused("settings", format!("{name} is unknown, or has no effect without another one{meant}")))
