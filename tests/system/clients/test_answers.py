@@ -54,7 +54,9 @@ READS = [
 
 def masked(value):
     if isinstance(value, dict):
-        return {key: "*" if VARYING_KEY.search(key) else masked(inner) for key, inner in value.items()}
+        # A round trip appears only after the first probe.
+        kept = {key: inner for key, inner in value.items() if key != "rtt_us"}
+        return {key: "*" if VARYING_KEY.search(key) else masked(inner) for key, inner in kept.items()}
     if isinstance(value, list):
         return [masked(inner) for inner in value]
     return VARYING_TEXT.sub("*", value) if isinstance(value, str) else value
