@@ -140,5 +140,5 @@ def beside_an_agent(network, one):
         one.wait_for(service, ["10.0.0.4"])
     print("tidings run has joined the agent of its machine")
     four.start("tidings register local 127.0.0.1:1")
-    one.wait_for("local", ["127.0.0.1"])
-    assert re.search(r"warn +addresses .*local@", one.output("tidings doctor"))
+    four.wait_for("local", ["127.0.0.1"])
+    until("doctor names it", lambda: re.search(r"warn +addresses .*local@", one.output("tidings doctor")))

@@ -82,7 +82,8 @@ class Site:
         credentials = {"type": "tls", "config": tls} if tls else {"type": "insecure"}
         address = f"{'localhost' if tls else '127.0.0.1'}:{agent.port}"
         server = {"server_uri": address, "channel_creds": [credentials], "server_features": ["xds_v3"]}
-        bootstrap = json.dumps({"xds_servers": [server], "node": {"id": name, "locality": {}}})
+        node = {"id": name, "locality": {}, "metadata": {"tidings_token": token}}
+        bootstrap = json.dumps({"xds_servers": [server], "node": node})
         command = [*self.commands[name], mode, address, token, service, *map(str, port)]
         env = {"GRPC_XDS_BOOTSTRAP_CONFIG": bootstrap}
         return self.machine.start(f"{name}-{mode}-{next(self.numbers)}", *command, env=env)
@@ -212,9 +213,9 @@ def test_envoy_follows_instances(site, envoy, api_type, balancer):
     agent, port = site.agent(), next(PORTS)
     config = (packages.ROOT / "contrib/envoy.yaml").read_text().replace("DELTA_GRPC", api_type)
     config = config.replace("8500", str(agent.port)).replace("10000", str(port))
-    if balancer:
-        config = config.replace("node: {", f"node: {{ metadata: {{ tidings_balancer: {balancer} }},")
-        assert balancer in config
+    metadata = {"tidings_token": TOKEN} | ({"tidings_balancer": balancer} if balancer else {})
+    config = config.replace("node: {", f"node: {{ metadata: {json.dumps(metadata)},")
+    assert TOKEN in config
     site.machine.start("envoy", envoy, "--config-yaml", config, "--disable-hot-restart").wait_for_line(
         "starting workers"
     )
