@@ -122,7 +122,7 @@ impl View {
         ViewReader::new(Arc::clone(&self.shared))
     }
 
-    /// Sets what happens when a program calls [`ViewReader::doubt`]. Only the first call has an effect.
+    /// Sets what happens when a program calls `ViewControl::doubt`. Only the first call has an effect.
     pub fn on_doubt(&self, handle: impl Fn(NodeId) + Send + Sync + 'static) {
         // The error only says that there is a handler already.
         let _ = self.shared.doubt_handler.0.set(Box::new(handle));
