@@ -117,6 +117,40 @@ fn no_protocol_imports_another_and_no_lower_layer_imports_the_transport() {
     none("no protocol imports another, and no lower layer imports the transport", breaches);
 }
 
+/// The files of the library that may name a socket of the system. Each takes a simulated one on a simulated host, or
+/// is not reached there.
+const WITH_REAL_SOCKETS: [&str; 9] = [
+    "host/",
+    "net/connected_port.rs",
+    "net/source_address.rs",
+    "net/udp_port.rs",
+    // Its connector is wrapped in that of the simulation.
+    "select/http.rs",
+    "select/reqwest/instances.rs",
+    "simulation/adapters.rs",
+    "simulation/sockets.rs",
+    // It only names the type of an argument.
+    "net/streams/tasks.rs",
+];
+
+#[test]
+fn the_library_opens_sockets_only_where_a_simulation_replaces_them() {
+    let real = ["tokio::net", "UdpSocket", "socket2::Socket", "HttpConnector", "ToSocketAddrs", "lookup_host"];
+    let mut breaches = Vec::new();
+    for file in files("crates/tidings/src", ".rs") {
+        if WITH_REAL_SOCKETS.iter().any(|allowed| file.name.starts_with(&format!("crates/tidings/src/{allowed}"))) {
+            continue;
+        }
+        for (line, code) in file.code().take(file.first_test_line() - 1) {
+            let is_tcp_of_std = code.contains("std::net") && code.contains("Tcp");
+            if is_tcp_of_std || real.iter().any(|name| names(&code, name)) {
+                breaches.push(file.breach(line, "use host::tcp or net::udp_port"));
+            }
+        }
+    }
+    none("the library opens sockets only where a simulation replaces them", breaches);
+}
+
 /// The modules of the core that build on each other, the lowest first. All others may be used by each of them.
 const CORE_LAYERS: [&[&str]; 5] = [&["records", "wire"], &["own"], &["ledger"], &["node"], &["member_writes"]];
 
@@ -154,7 +188,8 @@ fn no_line_is_longer_than_a_screen_is_wide() {
 #[test]
 fn only_one_function_of_the_tests_sleeps() {
     let (mut breaches, mut allowed) = (Vec::new(), 1);
-    for file in rust_files() {
+    // Simulated time costs nothing, and does not depend on the machine's load.
+    for file in rust_files().into_iter().filter(|file| !file.name.contains("/simulated")) {
         for (line, _) in file.code().skip(file.first_test_line() - 1).filter(|(_, code)| code.contains("sleep(")) {
             if file.name == "crates/test-support/src/polling.rs" && allowed > 0 {
                 allowed -= 1;

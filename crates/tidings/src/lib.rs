@@ -143,7 +143,8 @@
 //! | keep other services from speaking for this one | [`Builder::identity`] |
 //! | share values, send messages, or ask all members | [`messaging`] |
 //! | serve metrics | [`Registry::metrics`] |
-//! | test with crashes, pauses and partitions | [`test_cluster`], with the feature `test-cluster` |
+//! | test a service in simulated time, with faults | [`simulation`], with the feature `simulation` |
+//! | test with real members that crash or are cut off | [`test_cluster`], with the feature `test-cluster` |
 //! | find members through SRV records | [`Builder::join`], with the feature `srv` |
 //! | understand the whole | the [`guide`] |
 //!
@@ -151,7 +152,7 @@
 //! [`registry`] (errors, cluster keys, protocol settings) and [`select`] (balancers, ejection, hedging).
 
 #![cfg_attr(
-    not(all(feature = "reqwest", feature = "tonic", feature = "test-cluster")),
+    not(all(feature = "reqwest", feature = "simulation", feature = "tonic", feature = "test-cluster")),
     allow(rustdoc::broken_intra_doc_links, reason = "the first page also names what the features add")
 )]
 
@@ -159,7 +160,13 @@ pub mod blocking;
 mod counter;
 mod driver;
 // The guide uses every feature.
-#[cfg(all(any(doc, doctest), feature = "reqwest", feature = "tonic", feature = "test-cluster"))]
+#[cfg(all(
+    any(doc, doctest),
+    feature = "reqwest",
+    feature = "simulation",
+    feature = "tonic",
+    feature = "test-cluster"
+))]
 pub mod guide;
 mod host;
 pub mod identity;
@@ -170,6 +177,10 @@ mod metrics;
 mod net;
 pub mod registry;
 pub mod select;
+#[cfg(any(feature = "simulation", feature = "test-cluster"))]
+mod settling;
+#[cfg(feature = "simulation")]
+pub mod simulation;
 mod store;
 #[cfg(feature = "test-cluster")]
 pub mod test_cluster;

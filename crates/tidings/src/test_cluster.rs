@@ -27,15 +27,13 @@
 //!
 //! The members run in real time, each on its own thread, so the test's runtime needs no timers.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc;
 use std::time::Duration;
 
 use crate::driver::{DriverCommand, SharedDriverState};
 use crate::host::random::salt;
-use crate::registry::{Builder, LookupScope, Registry, StartError};
-use tidings_core::membership::{MemberState, NodeId};
-use tidings_core::records::{Instance, Key};
+use crate::registry::{Builder, Registry, StartError};
+use crate::settling::unknown_to;
 
 /// How long [`TestCluster::settle`] waits at most.
 pub const SETTLE_WAIT_MAX: Duration = Duration::from_secs(60);
@@ -77,6 +75,7 @@ impl TestCluster {
         names: impl IntoIterator<Item: AsRef<str>>,
         mut configure: impl FnMut(&str, Builder) -> Builder,
     ) -> Result<Self, TestClusterError> {
+        assert!(!crate::host::is_simulated(), "a TestCluster runs in real time: add hosts to the simulation instead");
         let mut cluster = Self { name: format!("test-{}-{:x}", std::process::id(), salt()), members: Vec::new() };
         for name in names {
             let name = name.as_ref().to_owned();
@@ -220,44 +219,9 @@ impl TestMember {
 
     /// What `observer` has not noticed about this member yet; `None` if it is up to date.
     fn unknown_to(&self, observer: &Self) -> Option<String> {
-        let (peer, name) = (self.registry.peer(), self.name());
-        let members = observer.registry.members();
-        let is_listed =
-            members.iter().any(|member| member.peer.id == peer.id && member.state == MemberState::Reachable);
-        // The view has the members a moment before the snapshots of their services.
-        let services = observer.registry.scoped(LookupScope::all()).services();
-        let all = services.iter().flat_map(|service| service.all());
-        let mut owned = all.filter(|one| one.is_present && one.member.peer.id == peer.id);
-        if owned.any(|one| (one.member.state == MemberState::Reachable) != is_listed) {
-            return Some(format!("the state of {name:?} in lookups"));
-        }
+        let peer = self.registry.peer();
         let is_reachable = self.is_running() && !observer.shared().faults.is_cut(peer.addr);
-        match (is_reachable, is_listed) {
-            (true, false) => Some(format!("that {name:?} is reachable")),
-            (false, true) => Some(format!("that {name:?} is not reachable")),
-            (true, true) if observer.instances_of(peer.id) != self.instances_of(peer.id) => {
-                Some(format!("the current instances of {name:?}"))
-            }
-            (true, true) if observer.values_of(peer.id) != self.values_of(peer.id) => {
-                Some(format!("the current values of {name:?}"))
-            }
-            _ => None,
-        }
-    }
-
-    /// The values of `owner` in the view of this member.
-    fn values_of(&self, owner: NodeId) -> BTreeMap<Arc<str>, bytes::Bytes> {
-        let values = self.registry.values();
-        let owned = values.iter().filter(|value| value.member.peer.id == owner);
-        owned.map(|value| (Arc::clone(&value.key), value.data.clone())).collect()
-    }
-
-    /// The registered instances of `owner` in the view of this member.
-    fn instances_of(&self, owner: NodeId) -> BTreeMap<Key, Arc<Instance>> {
-        let services = self.registry.scoped(LookupScope::all()).services();
-        let all = services.iter().flat_map(|service| service.all());
-        let owned = all.filter(|one| one.is_present && one.member.peer.id == owner);
-        owned.map(|one| (one.instance.id.clone(), Arc::clone(&one.instance))).collect()
+        unknown_to(&observer.registry, peer.id, self.name(), is_reachable.then_some(&self.registry))
     }
 }
 

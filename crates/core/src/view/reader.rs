@@ -453,8 +453,13 @@ impl<'a> ViewControl<'a> {
     }
 
     /// Removes a chooser and keeps its counts. Both happen under one lock, so that no total ever decreases.
-    pub fn retire_chooser<C: Chooser>(self, chooser: &Arc<C>) {
+    pub fn retire_chooser<C: Chooser + 'static>(self, chooser: &Arc<C>) {
         self.0.shared.choosers.retire(chooser);
+    }
+
+    /// Whether both read the same view.
+    pub fn shares_view_with(self, other: &ViewReader) -> bool {
+        Arc::ptr_eq(&self.0.shared, &other.shared)
     }
 
     /// Does the same as [`View::stop`](super::View::stop). Needed after a panic of the thread that owned the view.

@@ -33,6 +33,11 @@ pub trait Chooser: std::fmt::Debug + Send + Sync {
     fn with_open_calls(&self, _owner: NodeId) -> Option<Vec<Key>> {
         Some(Vec::new())
     }
+
+    /// Whether any call to an instance that it has chosen is not over.
+    fn has_open_calls(&self) -> bool {
+        false
+    }
 }
 
 /// Limit on the entries that count the choices of retired choosers. Beyond it, their choices of further instances are
@@ -48,6 +53,8 @@ struct ChooserList {
     live: Vec<Weak<dyn Chooser>>,
     /// The counts of choosers that no longer exist.
     retired: SelectionCounts,
+    /// The retired choosers whose calls go on. A drain waits for these too.
+    still_calling: Vec<Arc<dyn Chooser>>,
 }
 
 impl Choosers {
@@ -65,8 +72,8 @@ impl Choosers {
     }
 
     pub(super) fn with_open_calls(&self, owner: NodeId) -> Option<Vec<Key>> {
-        let mut ids = Vec::new();
-        for chooser in self.lock().live.iter().filter_map(Weak::upgrade) {
+        let (mut ids, choosers) = (Vec::new(), self.lock());
+        for chooser in choosers.live.iter().filter_map(Weak::upgrade).chain(choosers.still_calling.iter().cloned()) {
             ids.extend(chooser.with_open_calls(owner)?);
         }
         Some(ids)
@@ -78,9 +85,18 @@ impl Choosers {
     }
 
     /// Removes a chooser and keeps its counts. Both happen under one lock, so that no total ever decreases.
-    pub(super) fn retire<C: Chooser>(&self, chooser: &Arc<C>) {
+    pub(super) fn retire<C: Chooser + 'static>(&self, chooser: &Arc<C>) {
         let mut choosers = self.lock();
         choosers.live.retain(|other| !std::ptr::addr_eq(other.as_ptr(), Arc::as_ptr(chooser)));
+        if chooser.has_open_calls() {
+            // Only a full list is searched, so the cost for each chooser is constant.
+            let still_calling = &mut choosers.still_calling;
+            if still_calling.len() == still_calling.capacity() {
+                still_calling.retain(|retired| retired.has_open_calls());
+                still_calling.reserve(still_calling.len());
+            }
+            still_calling.push(Arc::<C>::clone(chooser));
+        }
         let mut chosen = SelectionCounts::new();
         chooser.add_to(&mut chosen);
         for ((service, algorithm, instance), count) in chosen {

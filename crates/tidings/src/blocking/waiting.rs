@@ -21,6 +21,7 @@ pub fn wait<F: IntoFuture>(future: F) -> F::Output {
 
 /// Like [`wait`], but returns `None` after `timeout`. The future can then be waited for again.
 pub fn wait_timeout<F: Future + ?Sized>(mut future: Pin<&mut F>, timeout: Duration) -> Option<F::Output> {
+    assert!(!crate::host::is_simulated(), "tidings::blocking would stop the simulation: use the async API there");
     let (waker, began) = (Waker::from(Arc::new(WaitingThread(thread::current()))), Instant::now());
     loop {
         if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(&waker)) {

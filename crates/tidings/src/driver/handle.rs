@@ -1,7 +1,7 @@
 //! Starts a driver on a thread of its own, and sends it commands.
 
 use std::future::Future;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::command::DriverCommand;
 use super::shared_state::SharedDriverState;
 use super::{Driver, DriverConfig, DriverStartError, watchdog};
 use crate::NODE_LOG;
-use crate::host::panics::{Panics, panic_text};
+use crate::host::panics::{Panics, catch_panic, panic_text};
 use tidings_core::effect::Fatal;
 use tidings_core::view::StopReason;
 
@@ -29,9 +29,8 @@ impl DriverHandle {
         // at most one command for each registration and each waiting caller.
         let (commands, receiver) = mpsc::unbounded_channel();
         let (started, starting) = oneshot::channel();
-        let thread = std::thread::Builder::new().name(format!("tidings {}", config.name));
-        let weak = commands.downgrade();
-        thread.spawn(move || run_thread(config, weak, receiver, started)).map_err(DriverStartError::Thread)?;
+        let to_ourselves = commands.downgrade();
+        DriverRun { config, to_ourselves, commands: receiver, started }.spawn().map_err(DriverStartError::Thread)?;
         let shared = starting.await.unwrap_or_else(|_| {
             Err(DriverStartError::Stopped(StopReason::Panicked(Arc::from("its thread ended without an error"))))
         })?;
@@ -46,6 +45,12 @@ impl DriverHandle {
     /// A handle that does not keep the driver running.
     pub(crate) fn downgrade(&self) -> WeakDriverHandle {
         WeakDriverHandle { commands: self.commands.downgrade(), shared: Arc::clone(&self.shared) }
+    }
+
+    /// Whether the driver is gone, also if it had no time to say so.
+    #[cfg(feature = "simulation")]
+    pub(crate) fn has_ended(&self) -> bool {
+        self.commands.is_closed()
     }
 
     /// Sends a command. If the driver has stopped, returns the reason.
@@ -106,26 +111,47 @@ impl WeakDriverHandle {
     }
 }
 
-/// Runs a driver on the current thread, from its start until it has stopped.
-fn run_thread(
+/// A driver that is about to start.
+struct DriverRun {
     config: DriverConfig,
     to_ourselves: mpsc::WeakUnboundedSender<DriverCommand>,
     commands: mpsc::UnboundedReceiver<DriverCommand>,
     started: oneshot::Sender<Result<Arc<SharedDriverState>, DriverStartError>>,
-) {
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            // Sending fails only if the caller of `start` no longer waits.
-            let _ = started.send(Err(DriverStartError::Thread(error)));
-            return;
+}
+
+impl DriverRun {
+    /// Runs the driver in a runtime of its own.
+    fn spawn(self) -> io::Result<()> {
+        #[cfg(feature = "simulation")]
+        if crate::host::is_simulated() {
+            crate::simulation::current::spawn_thread(self.run());
+            return Ok(());
         }
-    };
-    let (mut started, mut shared, mut close) = (Some(started), None, None);
-    // After a panic the driver is dropped as a whole, and the handles are told. So no state that is half changed is
-    // used.
-    let end = catch_unwind(AssertUnwindSafe(|| {
-        runtime.block_on(async {
+        let thread = std::thread::Builder::new().name(format!("tidings {}", self.config.name));
+        thread.spawn(move || self.run_on_this_thread()).map(drop)
+    }
+
+    fn run_on_this_thread(self) {
+        match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+            Ok(runtime) => {
+                let finish = runtime.block_on(self.run());
+                // This does not wait for name lookups that hang, as a plain drop of the runtime would.
+                runtime.shutdown_background();
+                finish();
+            }
+            // Sending fails only if the caller of `start` no longer waits.
+            Err(error) => drop(self.started.send(Err(DriverStartError::Thread(error)))),
+        }
+    }
+
+    /// Runs the driver until it has stopped. Call the result once the runtime has ended, and so the port is free. It
+    /// unlocks the data directory, and tells the handles.
+    async fn run(self) -> impl FnOnce() {
+        let Self { config, to_ourselves, commands, started } = self;
+        let (mut started, mut shared, mut close) = (Some(started), None, None);
+        // After a panic the driver is dropped as a whole, and the handles are told. So no state that is half changed is
+        // used.
+        let end = catch_panic(Box::pin(async {
             let (canary_every, watched) = (config.canary_every, config.watched.clone());
             let panics = panics_of(to_ourselves.clone());
             let mut driver = Driver::open(config, commands, to_ourselves.clone(), panics.clone()).await?;
@@ -140,24 +166,22 @@ fn run_thread(
                 let _ = started.send(Ok(Arc::clone(&driver.shared)));
             }
             Ok(driver.run().await)
-        })
-    }));
-    // This does not wait for name lookups that hang, as a plain drop of the runtime would. Once the runtime has ended,
-    // the port is free, and `close` unlocks the data directory.
-    runtime.shutdown_background();
-    if let Some(close) = close {
-        close();
-    }
-    let end = end.unwrap_or_else(|panic| Err(DriverStartError::Stopped(StopReason::Panicked(panic_text(&*panic)))));
-    match (end, shared, started) {
-        (Ok(reason) | Err(DriverStartError::Stopped(reason)), Some(shared), _) => {
-            log_end(&reason);
-            shared.publish_stop(reason);
+        }))
+        .await;
+        let end = end.unwrap_or_else(|panic| Err(DriverStartError::Stopped(StopReason::Panicked(panic_text(&*panic)))));
+        move || {
+            if let Some(close) = close {
+                close();
+            }
+            match (end, shared, started) {
+                (Ok(reason) | Err(DriverStartError::Stopped(reason)), Some(shared), _) => {
+                    log_end(&reason);
+                    shared.publish_stop(reason);
+                }
+                (Err(error), _, Some(started)) => drop(started.send(Err(error))),
+                _ => {}
+            }
         }
-        (Err(error), _, Some(started)) => {
-            let _ = started.send(Err(error));
-        }
-        _ => {}
     }
 }
 

@@ -5,11 +5,9 @@
 //! back, so it need not wake the driver: the driver asks the kernel before it handles datagrams or timers.
 
 use std::collections::VecDeque;
-use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
-use socket2::{Domain, Socket, Type};
+use crate::host::tcp::BegunConnection;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::time::Time;
 
@@ -26,7 +24,7 @@ pub(super) struct HostConnects(VecDeque<HostConnect>);
 #[derive(Debug)]
 struct HostConnect {
     id: NodeId,
-    socket: Socket,
+    socket: BegunConnection,
     ends_at: Time,
 }
 
@@ -36,7 +34,7 @@ impl HostConnects {
         if self.0.len() >= HOST_CONNECTS_MAX {
             self.0.pop_front();
         }
-        match begin_connect(peer.addr) {
+        match BegunConnection::begin(peer.addr) {
             Ok(socket) => self.0.push_back(HostConnect { id: peer.id, socket, ends_at: now + HOST_ANSWERS_WITHIN }),
             Err(error) => tracing::debug!(target: crate::NODE_LOG, to = %peer.addr, %error, "cannot probe a host"),
         }
@@ -45,8 +43,8 @@ impl HostConnects {
     /// Returns the members whose hosts have accepted a connection. Closes these connections, and those that timed out.
     pub(super) fn take_answered(&mut self, now: Time) -> Vec<NodeId> {
         let mut answered = Vec::new();
-        self.0.retain(|connect| {
-            let is_accepted = connect.socket.peer_addr().is_ok();
+        self.0.retain_mut(|connect| {
+            let is_accepted = connect.socket.is_accepted();
             if is_accepted {
                 answered.push(connect.id);
             }
@@ -56,16 +54,12 @@ impl HostConnects {
     }
 }
 
-fn begin_connect(to: SocketAddr) -> io::Result<Socket> {
-    let socket = Socket::new(Domain::for_address(to), Type::STREAM, None)?;
-    socket.set_nonblocking(true)?;
-    // The usual result is the error "in progress". After any other error, the socket just never gets a peer.
-    let _ = socket.connect(&to.into());
-    Ok(socket)
-}
-
 #[cfg(test)]
 mod tests {
+    use std::net::SocketAddr;
+
+    use socket2::{Domain, Socket, Type};
+
     use std::io::Read;
     use std::net::TcpListener;
 

@@ -127,7 +127,7 @@ impl LastRequests {
     }
 
     async fn read_backlog(&self) -> io::Result<Backlog> {
-        if self.ports.is_empty() {
+        if self.ports.is_empty() || crate::host::is_simulated() {
             return Ok(Backlog::new());
         }
         let _turn = self.shared.backlog_reading.lock().await;

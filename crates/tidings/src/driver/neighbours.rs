@@ -19,10 +19,9 @@ use std::time::Duration;
 
 use crate::host::descriptors::NotForChildren;
 use ring::{hkdf, hmac};
-use socket2::{SockRef, TcpKeepalive};
+use socket2::TcpKeepalive;
 use tidings_core::membership::{NodeId, Peer};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -30,6 +29,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::SharedDriverState;
 use crate::counter::AtomicCounter;
 use crate::host::random::salt;
+use crate::host::tcp::{TcpListener, TcpStream, kernel_socket};
 use crate::net::places::Places;
 use crate::trust::keys::{ClusterKey, Keyring};
 
@@ -190,7 +190,7 @@ async fn accept(listener: &std::io::Result<NotForChildren<TcpListener>>) -> (Not
 /// Whether the other side has closed the connection, and left nothing to read. This asks the kernel, because the
 /// runtime knows nothing yet about a new connection.
 fn has_ended(stream: &TcpStream) -> bool {
-    matches!(SockRef::from(stream).peek(&mut [MaybeUninit::uninit()]), Ok(0))
+    kernel_socket(stream).is_some_and(|socket| matches!(socket.peek(&mut [MaybeUninit::uninit()]), Ok(0)))
 }
 
 /// Exchanges introductions on an accepted connection, and returns the member that opened it. Closes the connection if
@@ -260,7 +260,7 @@ fn ring_for_sending(shared: &SharedDriverState) -> Option<Keyring> {
 async fn hold(stream: &mut TcpStream, is_unneeded: impl Future) -> End {
     let keepalive = TcpKeepalive::new().with_time(KEEPALIVE_AFTER).with_interval(Duration::from_secs(10));
     // The result is ignored: without keepalive, a connection that the network has forgotten only stays useless.
-    let _ = SockRef::from(&*stream).set_tcp_keepalive(&keepalive);
+    let _ = kernel_socket(stream).map(|socket| socket.set_tcp_keepalive(&keepalive));
     let mut byte = [0];
     tokio::select! {
         read = stream.read(&mut byte) => if matches!(read, Ok(1)) { End::Closed } else { End::Lost },
@@ -394,7 +394,11 @@ mod tests {
     }
 
     fn is_held(stream: &TcpStream) -> bool {
-        stream.try_read(&mut [0]).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+        stream
+            .real()
+            .expect("it is real")
+            .try_read(&mut [0])
+            .is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
     }
 
     #[tokio::test]

@@ -4,20 +4,34 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use tidings_core::time::{ClockReading, Time};
 
+#[cfg(feature = "simulation")]
+use crate::simulation::current;
+
 /// The clock of a member: the time since its driver started.
 #[derive(Clone, Copy, Debug)]
 pub struct MemberClock {
     origin: Instant,
+    /// The same in simulated time, for a member on a simulated host.
+    #[cfg(feature = "simulation")]
+    simulated_origin: Option<std::time::Duration>,
 }
 
 impl MemberClock {
     #[expect(clippy::disallowed_methods, reason = "the driver reads the clock and passes the time to the node")]
     pub(crate) fn start() -> Self {
-        Self { origin: Instant::now() }
+        Self {
+            origin: Instant::now(),
+            #[cfg(feature = "simulation")]
+            simulated_origin: current::is_simulated().then(current::now),
+        }
     }
 
     /// Returns the current time. It is never [`Time::ZERO`], because a stored time of 0 means "never".
     pub fn now(self) -> Time {
+        #[cfg(feature = "simulation")]
+        if let Some(origin) = self.simulated_origin {
+            return Time::from_nanos(1) + current::now().saturating_sub(origin);
+        }
         Time::from_nanos(1) + self.origin.elapsed()
     }
 
@@ -29,6 +43,10 @@ impl MemberClock {
 
     /// Converts the time `at` of this clock to a time for tokio's timers.
     pub(crate) fn instant(self, at: Time) -> tokio::time::Instant {
+        #[cfg(feature = "simulation")]
+        if self.simulated_origin.is_some() {
+            return tokio::time::Instant::now() + at.since(self.now());
+        }
         (self.origin + at.since(Time::ZERO)).into()
     }
 }
@@ -45,6 +63,10 @@ pub(crate) fn unix_s() -> u64 {
 
 #[expect(clippy::disallowed_methods, reason = "for epochs, ranks and saved timestamps, not for the time of the node")]
 fn unix_us() -> u64 {
+    #[cfg(feature = "simulation")]
+    if current::is_simulated() {
+        return current::unix_us();
+    }
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_micros()).unwrap_or(u64::MAX))
 }
 

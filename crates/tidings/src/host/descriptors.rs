@@ -39,7 +39,10 @@ pub fn take_inherited_descriptors() -> Vec<std::os::fd::RawFd> {
 
 impl<T: Descriptor> NotForChildren<T> {
     pub(crate) fn new(open: T) -> Self {
-        change_list(|listed| listed.push(open.as_raw_fd()));
+        // A simulated socket has no descriptor.
+        if open.as_raw_fd() >= 0 {
+            change_list(|listed| listed.push(open.as_raw_fd()));
+        }
         Self(open)
     }
 }

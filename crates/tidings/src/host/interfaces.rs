@@ -49,6 +49,10 @@ impl LocalAddress {
 
 /// The addresses of this machine, without the facts that [`add_facts`] finds.
 pub(crate) fn addresses() -> io::Result<Vec<LocalAddress>> {
+    #[cfg(feature = "simulation")]
+    if super::is_simulated() {
+        return Ok(vec![crate::simulation::current::interface()]);
+    }
     let address = |one: if_addrs::Interface| LocalAddress {
         index: one.index.unwrap_or_default(),
         ip: one.ip(),
@@ -70,13 +74,24 @@ pub fn ips() -> Vec<IpAddr> {
     addresses().into_iter().flatten().map(|one| one.ip).collect()
 }
 
+/// Whether this machine can listen on IPv6.
+pub(crate) fn has_ipv6() -> bool {
+    !super::is_simulated() && UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok()
+}
+
 /// Whether this machine does not have the address.
 pub(crate) fn is_foreign(ip: IpAddr) -> bool {
+    if super::is_simulated() {
+        return !ip.is_loopback() && !ips().contains(&ip);
+    }
     UdpSocket::bind((ip, 0)).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
 }
 
 /// Finds out where each address leads. `members` are the addresses of other members, the most important first.
 pub(crate) fn add_facts(addresses: &mut [LocalAddress], members: &[IpAddr]) {
+    if super::is_simulated() {
+        return;
+    }
     let temporary = temporary_addresses();
     addresses.iter_mut().for_each(|one| one.is_temporary = temporary.contains(&one.ip));
     let is_elsewhere = |ip: &&IpAddr| !ip.is_loopback() && addresses.iter().all(|one| one.ip != **ip);

@@ -1,5 +1,6 @@
 //! What a member takes from its process and its machine: clocks, timers, descriptors, random bytes, signals, commands,
-//! panics, network interfaces, listen queues and the owners of sockets.
+//! panics, network interfaces, listen queues and the owners of sockets. On a simulated host, they come from the
+//! simulation.
 
 pub(crate) mod clock;
 pub(crate) mod command;
@@ -12,6 +13,16 @@ pub(crate) mod random;
 pub(crate) mod signals;
 mod sock_diag;
 pub(crate) mod socket_owner;
+pub(crate) mod tcp;
 pub(crate) mod tcp_backlog;
 pub(crate) mod ticks;
 pub(crate) mod timer;
+
+#[cfg(feature = "simulation")]
+pub(crate) use crate::simulation::current::is_simulated;
+
+/// Whether the calling code runs on a simulated host.
+#[cfg(not(feature = "simulation"))]
+pub(crate) const fn is_simulated() -> bool {
+    false
+}

@@ -75,7 +75,7 @@ impl Panics {
 
 /// Runs a future until it completes or panics. After a panic it is never polled again, so a state that it left half
 /// changed is not used.
-async fn catch_panic<F: Future>(future: F) -> std::thread::Result<F::Output> {
+pub(crate) async fn catch_panic<F: Future>(future: F) -> std::thread::Result<F::Output> {
     let mut future = pin!(future);
     poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))) {
         Ok(poll) => poll.map(Ok),

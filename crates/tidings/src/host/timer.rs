@@ -10,7 +10,7 @@ use tidings_core::time::Time;
 #[derive(Debug)]
 pub(crate) struct LoopTimer {
     clock: MemberClock,
-    /// `None` if the system refuses one, as a sandbox may.
+    /// `None` if the system refuses one, as a sandbox may, and in a simulation.
     #[cfg(target_os = "linux")]
     kernel: Option<linux::KernelTimer>,
 }
@@ -21,7 +21,7 @@ impl LoopTimer {
         Self {
             clock,
             #[cfg(target_os = "linux")]
-            kernel: linux::KernelTimer::new().ok(),
+            kernel: (!super::is_simulated()).then(linux::KernelTimer::new).and_then(Result::ok),
         }
     }
 

@@ -117,7 +117,7 @@ impl Advertise {
         let may_need_ipv6 = match self {
             Self::Auto => match self.best_address(both_families.ip()) {
                 Ok(best) if best.reach != InterfaceReach::OwnGuests => best.ip.is_ipv6(),
-                _ => has_secret && std::net::UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok(),
+                _ => has_secret && interfaces::has_ipv6(),
             },
             _ => self.resolve(both_families).is_ok_and(|advertised| advertised.ip().to_canonical().is_ipv6()),
         };

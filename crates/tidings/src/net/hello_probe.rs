@@ -4,10 +4,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use quinn::udp::UdpSocketState;
-use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
+use super::connected_port::ConnectedPort;
 use crate::host::random::{NoRandomBytes, random, salt};
 use crate::trust::rotate::Trust;
 use crate::trust::seal::Seal;
@@ -50,7 +49,7 @@ impl<'a> HelloProbe<'a> {
     /// # Errors
     /// `TimedOut` if no member of this cluster answers, or what the system reports about the datagram.
     pub(crate) async fn ask(&mut self, size: HelloSize, each_max: Duration) -> io::Result<Peer> {
-        let socket = connect(self.to).await?;
+        let socket = ConnectedPort::open(self.to).await?;
         let cookie = self.me.nonce.wrapping_add(self.sent);
         for _ in 0..TRIES {
             socket.send(&self.hello(size, cookie)).await?;
@@ -73,7 +72,7 @@ impl<'a> HelloProbe<'a> {
     }
 
     /// Waits for the answer that repeats the cookie. All other datagrams are ignored.
-    async fn answer(&mut self, socket: &UdpSocket, cookie: u64) -> io::Result<Peer> {
+    async fn answer(&mut self, socket: &ConnectedPort, cookie: u64) -> io::Result<Peer> {
         let mut buffer = [0; DATAGRAM_BYTES_MAX + 1];
         loop {
             let len = socket.recv(&mut buffer).await?;
@@ -84,14 +83,4 @@ impl<'a> HelloProbe<'a> {
             }
         }
     }
-}
-
-/// Opens a connected socket, so that the system reports at once if no process has the port.
-async fn connect(addr: SocketAddr) -> io::Result<UdpSocket> {
-    let any: SocketAddr = if addr.is_ipv4() { ([0; 4], 0).into() } else { ([0u16; 8], 0).into() };
-    let socket = UdpSocket::bind(any).await?;
-    // This forbids fragments, as at the port of a member.
-    UdpSocketState::new((&socket).into())?;
-    socket.connect(addr).await?;
-    Ok(socket)
 }

@@ -4,6 +4,7 @@ mod address_ranking;
 pub(crate) mod advertise;
 pub(crate) mod agent_search;
 pub(crate) mod bind_error;
+mod connected_port;
 pub(crate) mod hello_probe;
 pub(crate) mod icmp;
 #[cfg(feature = "test-cluster")]
@@ -20,3 +21,4 @@ mod source_address;
 mod srv;
 pub(crate) mod streams;
 pub(crate) mod target;
+mod udp_port;

@@ -12,17 +12,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
-use quinn::udp::{RecvMeta, Transmit, UdpSocketState};
+use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
-use socket2::{Domain, Protocol, SockRef, Type};
-use tokio::io::Interest;
-use tokio::net::UdpSocket;
 
 pub(crate) use super::bind_error::BindError;
-use super::icmp::{self, DatagramError};
+use super::icmp::DatagramError;
 use super::socket_stats::{SocketCounters, SocketStats};
-use super::source_address::send_from;
-use crate::host::descriptors::NotForChildren;
+use super::udp_port::UdpPort;
 
 /// Datagrams whose first byte is this or higher are QUIC; all others are gossip. Every QUIC packet of a member has
 /// QUIC's fixed bit set (RFC 9000, section 17). The extension that may clear it (RFC 9287) is off at all members.
@@ -36,10 +32,6 @@ pub(crate) const QUIC_DATAGRAM_BYTES_MAX: u16 = 1200;
 /// The queue must hold what one connection may have in flight (512 KiB, 437 datagrams), because the driver reads the
 /// socket until it is empty before the endpoint runs. The queue takes 600 KiB at most.
 pub(crate) const QUIC_QUEUE_DATAGRAMS_MAX: usize = 512;
-
-/// Size of the receive buffer and of the send buffer that are requested from the kernel, in bytes. The kernel may grant
-/// less. The buffers do not count as memory of this process.
-const KERNEL_BUFFER_BYTES: usize = 4 << 20;
 
 /// How many buffers one system call fills. Each can hold several datagrams that the kernel has merged.
 const RECEIVE_BUFFERS: usize = 8;
@@ -63,8 +55,7 @@ const ICMP_ERRORS_MAX: usize = 64;
 /// [`receive`](Self::receive) until that returns 0. QUIC gets its packets from `receive`, through a bounded queue.
 #[derive(Debug)]
 pub(crate) struct Socket {
-    io: NotForChildren<UdpSocket>,
-    state: UdpSocketState,
+    port: UdpPort,
     local: SocketAddr,
     inbox: Mutex<ReceiveBuffers>,
     quic: Mutex<QuicQueue>,
@@ -101,9 +92,7 @@ impl Socket {
     /// # Errors
     /// When the runtime is shutting down.
     pub(crate) async fn readable(&self) -> io::Result<()> {
-        let interest =
-            if cfg!(target_os = "linux") { Interest::READABLE | Interest::ERROR } else { Interest::READABLE };
-        self.io.ready(interest).await.map(drop)
+        self.port.readable().await
     }
 
     /// Receives the datagrams that one system call returns. Passes gossip to `each`, which may change it in place, and
@@ -164,7 +153,7 @@ impl Socket {
 
     /// Takes some ICMP errors out of the kernel's queue. The socket counts as readable until the queue is empty.
     fn receive_errors(&self) {
-        let next = || self.io.try_io(Interest::ERROR, || icmp::receive(&*self.io)).ok();
+        let next = || self.port.take_error().ok();
         for error in std::iter::from_fn(next).take(ICMP_ERRORS_MAX) {
             self.counters.icmp_errors.add(1);
             let is_about_gossip =
@@ -214,27 +203,16 @@ impl Socket {
         let to = self.reachable(to);
         // Not every address that can be asked can also send: a broadcast address cannot.
         if let Some(Question { asked, .. }) = answered
-            && retry_after_echo(|| send_from(&self.io, asked, to, bytes)).is_ok()
+            && retry_after_echo(|| self.port.send_from(asked, to, bytes)).is_ok()
         {
             return Ok(());
         }
-        // tokio's `try_send_to` would drop the first datagrams of every start: it does not know that a new socket is
-        // ready until the reactor has run once.
-        retry_after_echo(|| SockRef::from(&*self.io).send_to(bytes, &to.into()).map(drop))
+        retry_after_echo(|| self.port.send_to(to, bytes))
     }
 
-    /// Whether half of the kernel's send buffer is in use. Linux calls a UDP socket writable only below that.
-    #[cfg(target_os = "linux")]
+    /// Whether half of the kernel's send buffer is in use.
     pub(crate) fn is_send_buffer_half_full(&self) -> bool {
-        use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-        let mut polled = [PollFd::new(std::os::fd::AsFd::as_fd(&*self.io), PollFlags::POLLOUT)];
-        let is_known = poll(&mut polled, PollTimeout::ZERO).is_ok();
-        is_known && polled[0].revents().is_some_and(|events| !events.contains(PollFlags::POLLOUT))
-    }
-
-    #[cfg(not(target_os = "linux"))]
-    pub(crate) fn is_send_buffer_half_full(&self) -> bool {
-        false
+        self.port.is_send_buffer_half_full()
     }
 
     /// Returns the counters since the port was opened.
@@ -250,24 +228,10 @@ impl Socket {
     }
 
     fn open(addr: SocketAddr) -> io::Result<Arc<Self>> {
-        let socket = socket2::Socket::new(Domain::for_address(addr), Type::DGRAM, Some(Protocol::UDP))?;
-        if addr.is_ipv6() {
-            // The result is ignored: on a system without dual stack, the port still works for IPv6.
-            let _ = socket.set_only_v6(!addr.ip().is_unspecified());
-        }
-        // The results are ignored: the system reduces a size to its limit, and a small buffer only loses more datagrams
-        // in bursts.
-        let _ = socket.set_recv_buffer_size(KERNEL_BUFFER_BYTES);
-        let _ = socket.set_send_buffer_size(KERNEL_BUFFER_BYTES);
-        socket.set_nonblocking(true)?;
-        icmp::enable(&socket, addr.is_ipv6());
-        socket.bind(&addr.into())?;
-        let io = NotForChildren::new(UdpSocket::from_std(socket.into())?);
-        let state = UdpSocketState::new((&*io).into())?;
+        let port = UdpPort::bind(addr)?;
         Ok(Arc::new(Self {
-            local: io.local_addr()?,
-            io,
-            state,
+            local: port.local_addr()?,
+            port,
             inbox: Mutex::default(),
             quic: Mutex::default(),
             errors: Mutex::default(),
@@ -286,9 +250,7 @@ impl Socket {
             std::array::from_fn(|_| IoSliceMut::new(buffers.next().expect("the inbox has RECEIVE_BUFFERS buffers")));
         let mut echoed = 0;
         loop {
-            let received =
-                self.io.try_io(Interest::READABLE, || self.state.recv((&*self.io).into(), &mut slices, metas));
-            match received {
+            match self.port.receive(&mut slices, metas) {
                 Ok(filled) => return Ok(filled),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(0),
                 // The kernel echoes every kind of ICMP error, and others may have forged it.
@@ -297,7 +259,7 @@ impl Socket {
                     echoed += 1;
                 }
                 // A flood of forged errors must not end the member.
-                Err(_) if icmp::receive(&*self.io).is_ok() => return Ok(0),
+                Err(_) if self.port.discard_error() => return Ok(0),
                 Err(error) => return Err(error),
             }
         }
@@ -360,10 +322,10 @@ impl AsyncUdpSocket for QuicSocket {
         if self.socket.faults.drops_datagram(canonical(transmit.destination)) {
             return Ok(());
         }
-        let Socket { io, state, counters, .. } = &*self.socket;
+        let Socket { port, counters, .. } = &*self.socket;
         let size = transmit.segment_size.unwrap_or(transmit.contents.len()).max(1);
         let datagrams = transmit.contents.len().div_ceil(size) as u64;
-        match io.try_io(Interest::WRITABLE, || retry_after_echo(|| state.try_send((&**io).into(), transmit))) {
+        match port.transmit(transmit) {
             Ok(()) => {
                 counters.quic_sent_datagrams.add(datagrams);
                 counters.quic_sent_bytes.add(transmit.contents.len() as u64);
@@ -404,11 +366,11 @@ impl AsyncUdpSocket for QuicSocket {
     }
 
     fn max_transmit_segments(&self) -> usize {
-        self.socket.state.max_gso_segments()
+        self.socket.port.max_segments()
     }
 
     fn may_fragment(&self) -> bool {
-        self.socket.state.may_fragment()
+        self.socket.port.may_fragment()
     }
 }
 
@@ -434,7 +396,7 @@ impl UdpPoller for Writable {
                 if socket.is_send_buffer_full.swap(false, Ordering::Relaxed) {
                     tokio::time::sleep(SEND_BUFFER_EMPTIES_AFTER).await;
                 }
-                socket.io.writable().await
+                socket.port.writable().await
             })
         });
         let result = ready!(pending.as_mut().poll(cx));
@@ -530,7 +492,7 @@ enum SendErrorKind {
 
 /// Sends a datagram. The kernel can answer with the error of an earlier datagram and then sends nothing, so the
 /// datagram is sent a second time.
-fn retry_after_echo(send: impl Fn() -> io::Result<()>) -> io::Result<()> {
+pub(super) fn retry_after_echo(send: impl Fn() -> io::Result<()>) -> io::Result<()> {
     match send() {
         Err(error) if send_error_kind(&error) != SendErrorKind::Full => send(),
         result => result,
@@ -638,8 +600,9 @@ mod tests {
             segment_size: Some(8),
             src_ip: None,
         };
-        if a.state.max_gso_segments() >= 3 {
-            a.state.try_send((&*a.io).into(), &transmit).unwrap();
+        if a.port.max_segments() >= 3 {
+            a.port.writable().await.unwrap();
+            a.port.transmit(&transmit).unwrap();
         } else {
             contents.chunks(8).for_each(|datagram| a.send(b.local_addr(), datagram).unwrap());
         }

@@ -7,7 +7,6 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt as _};
-use tokio::net::lookup_host;
 use tokio::time::timeout;
 
 use crate::NODE_LOG;
@@ -122,6 +121,11 @@ impl Target {
         Ok(targets)
     }
 
+    /// Whether this runs on a simulated host, and would need the files, the commands or the DNS of the real one.
+    pub(crate) fn is_beyond_simulation(&self) -> bool {
+        crate::host::is_simulated() && !matches!(self, Self::Host(_))
+    }
+
     /// Returns the target's address if it is fixed, and `None` if it must be resolved.
     pub fn fixed(&self) -> Option<SocketAddr> {
         match self {
@@ -169,7 +173,7 @@ pub(super) struct ResolvedTarget {
 }
 
 async fn look_up(host: &str) -> Result<Vec<SocketAddr>, String> {
-    lookup_host(host).await.map(Iterator::collect).map_err(|error| error.to_string())
+    crate::host::tcp::look_up(host).await.map_err(|error| error.to_string())
 }
 
 /// Resolves the lines of a list. A line that is wrong costs only itself.

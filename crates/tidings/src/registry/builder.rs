@@ -279,6 +279,8 @@ impl Builder {
         let default_seed = self.default_seed.filter(|_| self.join.is_empty());
         let default_wait = default_seed.filter(|_| self.policy.is_none()).map(|(_, wait)| wait);
         let join = default_seed.map_or_else(|| self.join.clone(), |(seed, _)| vec![seed.to_string()]);
+        #[cfg(feature = "simulation")]
+        self.refuse_if_not_simulated(&join)?;
         self.complete_plan(&join)?;
         warn_if_insecure(&self.plan);
         let runtime = || tokio::runtime::Handle::try_current().ok().map(WatchedLoop::of_runtime);
@@ -289,6 +291,8 @@ impl Builder {
         }
         self.plan.must_join = matches!(policy, JoinPolicy::Require(_));
         let registry = Registry::new(DriverHandle::start(self.plan).await?);
+        #[cfg(feature = "simulation")]
+        crate::simulation::current::note_member(&registry);
         let (wait, is_required) = match policy {
             JoinPolicy::Background => return Ok(registry),
             JoinPolicy::Require(wait) => (wait, true),
@@ -339,6 +343,23 @@ impl Builder {
             tried.plan.trust.tls(0).map_err(DriverStartError::Trust)?;
         }
         Ok(())
+    }
+
+    /// On a simulated host, refuses what would need the files, the commands or the DNS of the real one.
+    #[cfg(feature = "simulation")]
+    fn refuse_if_not_simulated(&self, join: &[String]) -> Result<(), StartError> {
+        let is_real = |target: &String| target.parse::<Target>().is_ok_and(|target| target.is_beyond_simulation());
+        let uses = [
+            ("data_dir", self.plan.data_dir.is_some()),
+            ("record", self.plan.record.is_some()),
+            ("identity", self.identity.dir.is_some()),
+            ("tls_pem", self.plan.trust.pem.is_some()),
+            ("a join target with srv:, file: or exec:", join.iter().any(is_real)),
+        ];
+        match uses.into_iter().find(|(_, is_used)| *is_used && crate::host::is_simulated()) {
+            Some((what, _)) => Err(StartError::System(format!("{what} cannot be simulated: leave it out").into())),
+            None => Ok(()),
+        }
     }
 
     /// Validates the settings, and fills in those that follow from others.

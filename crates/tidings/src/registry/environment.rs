@@ -81,6 +81,9 @@ impl Builder {
     /// # Errors
     /// As for `from_env_with`.
     pub fn from_env_copy(copy: &BTreeMap<String, String>, given: &BTreeMap<String, String>) -> Result<Self, EnvError> {
+        if crate::host::is_simulated() {
+            return Err(refused("TIDINGS_*", "a simulated host has no variables: start the builder that it gets"));
+        }
         let known = RefCell::new(BTreeSet::new());
         let stated = |name: &str| {
             given.get(name).or_else(|| copy.get(name)).map_or_else(|| variable(name), |value| Some(value.trim().into()))

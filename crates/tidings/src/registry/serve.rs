@@ -86,6 +86,10 @@ fn warn_if_cut_off(drained: &Drained) {
 /// Completes at the first signal that asks the process to end. The next signal ends the process at once; so does the
 /// first signal if the receiver has been dropped.
 fn first_signal() -> io::Result<oneshot::Receiver<()>> {
+    #[cfg(feature = "simulation")]
+    if crate::host::is_simulated() {
+        return Ok(crate::simulation::current::catch_termination());
+    }
     let mut signals = Signals::install()?;
     let (tell, told) = oneshot::channel();
     tokio::spawn(async move {

@@ -110,7 +110,7 @@ impl Candidate {
     }
 
     /// A pointer that dangles once the picker has forgotten the instance, and its calls have ended.
-    #[cfg(feature = "tower")]
+    #[cfg(feature = "reqwest")]
     pub(crate) fn presence(&self) -> std::sync::Weak<dyn std::any::Any + Send + Sync> {
         Arc::<CallStats>::downgrade(&self.call_stats)
     }

@@ -13,7 +13,10 @@ use tidings_core::time::Time;
 /// A monotonic clock that the whole process shares. It counts from the moment when the first clock was started.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub struct Clock;
+pub struct Clock {
+    #[cfg(feature = "simulation")]
+    is_simulated: bool,
+}
 
 /// When the first clock was started.
 static ORIGIN: OnceLock<Instant> = OnceLock::new();
@@ -34,12 +37,19 @@ struct CpuCounter {
 impl Clock {
     /// Returns the clock. The first call in a process starts it.
     pub fn start() -> Self {
+        #[cfg(feature = "simulation")]
+        if crate::host::is_simulated() {
+            return Self { is_simulated: true };
+        }
         if ORIGIN.set(instant()).is_ok() && is_counter_trusted() {
             // Measuring the counter's speed takes some milliseconds, so a thread does it and no caller waits. If the
             // thread cannot start, the clock keeps asking the kernel.
             let _ = std::thread::Builder::new().name("tidings-clock".to_owned()).spawn(calibrate);
         }
-        Self
+        Self {
+            #[cfg(feature = "simulation")]
+            is_simulated: false,
+        }
     }
 
     /// The time now. It is never 0, because 0 stands for "never".
@@ -47,6 +57,10 @@ impl Clock {
     /// Two threads that read the clock at the same moment may get times that differ by some nanoseconds. The difference
     /// between two times is correct to one part in ten thousand.
     pub fn now(self) -> Time {
+        #[cfg(feature = "simulation")]
+        if self.is_simulated {
+            return Time::from_nanos(1) + crate::simulation::current::now();
+        }
         let counted =
             |counter: &CpuCounter| counter.time(counter.clock.delta_as_nanos(counter.start_value, counter.clock.raw()));
         match COUNTER.get().and_then(counted) {

@@ -20,7 +20,6 @@ use hyper_util::client::legacy::{Client, Error as ClientError};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tower::util::BoxCloneSyncService;
 use tower::{Service, service_fn};
@@ -32,6 +31,7 @@ use super::outcome::Outcome;
 use super::request_body::{AttemptBody, BoxError, boxed};
 use super::run::{CallError, ServiceClient};
 use super::{Call, InstancePicker, Picker};
+use crate::host::tcp::TcpStream;
 use tidings_core::records::Endpoint;
 
 pub use super::http_rules::{CONNECT_WITHIN, REPEATED_BODY_MAX};
@@ -153,6 +153,8 @@ fn connector(tls: Option<(ServerName<'static>, ClientConfig)>, is_http2: bool) -
     http.set_keepalive_interval(Some(SILENT_WITHIN / 4));
     #[cfg(target_os = "linux")]
     http.set_tcp_user_timeout(Some(SILENT_WITHIN));
+    #[cfg(feature = "simulation")]
+    let http = crate::simulation::adapters::connector(http, SILENT_WITHIN);
     let is_tls = tls.is_some();
     let (name, mut config) = tls.unwrap_or_else(|| (ServerName::from(std::net::Ipv4Addr::LOCALHOST), no_tls()));
     config.alpn_protocols = vec![if is_http2 { b"h2".to_vec() } else { b"http/1.1".to_vec() }];

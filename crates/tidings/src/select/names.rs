@@ -51,6 +51,9 @@ impl ResolvedService {
     pub fn follow_every(service: &str, target: &str, every: Duration) -> Result<Self, SettingError> {
         check_name("service name", service)?;
         let target = target.parse::<Target>().map_err(|error| SettingError::Target(error.to_string()))?;
+        if target.is_beyond_simulation() {
+            return Err(SettingError::Target("srv:, file: and exec: cannot be simulated: name a host".to_owned()));
+        }
         let found = InMemory::new();
         let failures = Arc::new(AtomicU64::new(0));
         let task = tokio::spawn(resolve(Arc::from(service), target, every, found.clone(), Arc::clone(&failures)));

@@ -92,6 +92,10 @@ impl Chooser for PickCounter {
         let open = of_owner.filter(|(_, known)| known.call_stats.pending() > 0);
         Some(open.map(|(instance, _)| instance.id.clone()).collect())
     }
+
+    fn has_open_calls(&self) -> bool {
+        self.lock_instances().known.values().any(|known| known.call_stats.pending() > 0)
+    }
 }
 
 /// The name of a balancer for a metric's label, from the name of its type: `round_robin` for `RoundRobin`.

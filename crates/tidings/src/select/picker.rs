@@ -2,7 +2,6 @@
 
 mod keyed;
 
-use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, MutexGuard, PoisonError, TryLockError};
 
@@ -21,6 +20,7 @@ use super::hash::{SCRAMBLE_STEP, scramble};
 use super::pick::{Pick, TimeSource};
 use super::pick_counter::{KnownInstance, KnownInstances, PickCounter, PickedInstances};
 use super::selector::Selector;
+use crate::host::random::seed_for;
 use tidings_core::time::Time;
 use tidings_core::view::{Service, ServiceInstance, Status, ViewControl, ViewReader};
 
@@ -105,8 +105,10 @@ impl Picker {
     /// the scope of the reader (see [`ViewReader::scoped`]), the balancer [`Ewma`], ejection with Envoy's defaults, and
     /// no slow start.
     pub fn new(reader: ViewReader, service: &str) -> Self {
+        #[cfg(feature = "simulation")]
+        crate::simulation::current::check_place_of_client(&reader);
         let balancer = Box::new(Ewma::default());
-        let seed = RandomState::new().hash_one(service);
+        let seed = seed_for(service);
         let name = Arc::from(service);
         let pick_counter = PickCounter::new(&name);
         let ejector = Arc::new(Ejector::new(Ejection::default(), reader.clone(), Arc::clone(&name)));

@@ -177,6 +177,10 @@ impl fmt::Debug for ByName {
 #[async_trait::async_trait]
 impl Middleware for ByName {
     async fn handle(&self, request: Request, extensions: &mut Extensions, next: Next<'_>) -> Result<Response, Error> {
+        if crate::host::is_simulated() {
+            let why = "reqwest opens real sockets, so it cannot call a simulated host: use HttpClient there";
+            return Err(Error::middleware(std::io::Error::other(why)));
+        }
         let Some(service) = self.service_of(request.url()) else { return next.run(request, extensions).await };
         let call = extensions.get::<Call>().cloned().unwrap_or_default();
         self.call(&service, call, request).await.map_err(|error| match error {

@@ -5,7 +5,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use data_encoding::BASE64URL_NOPAD;
-use ring::rand::{SecureRandom, SystemRandom};
 use ring::{digest, hkdf};
 use xxhash_rust::xxh3::xxh3_64;
 use zeroize::Zeroizing;
@@ -57,8 +56,7 @@ impl ClusterKey {
     /// # Errors
     /// [`KeyError::Random`]: the operating system returned no random bytes.
     pub fn generate() -> Result<Self, KeyError> {
-        let mut bytes = Zeroizing::new([0; KEY_BYTES]);
-        SystemRandom::new().fill(&mut *bytes).map_err(|_| KeyError::Random)?;
+        let bytes = Zeroizing::new(crate::host::random::random_bytes().map_err(|_| KeyError::Random)?);
         Ok(Self::new(*bytes))
     }
 

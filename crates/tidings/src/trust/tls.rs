@@ -570,7 +570,7 @@ fn leaf(
     authority: &CertifiedIssuer<'_, KeyPair>,
     names: &[&str],
 ) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), TlsError> {
-    let key = KeyPair::generate_for(&PKCS_ED25519)?;
+    let key = ed25519(&crate::host::random::random_bytes().map_err(|_| TlsError::Crypto)?)?;
     let mut params = params("tidings member");
     let names = names.iter().map(|name| Ok(rcgen::SanType::DnsName((*name).try_into()?)));
     params.subject_alt_names = names.collect::<Result<_, rcgen::Error>>()?;

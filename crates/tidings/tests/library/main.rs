@@ -1,4 +1,4 @@
-//! The library through its public API, with real members on loopback.
+//! The library through its public API, with real members on loopback or in a simulation.
 
 mod blocking;
 mod clients;
@@ -11,5 +11,6 @@ mod promises;
 mod recording;
 mod replay;
 mod shards;
+mod simulated;
 mod survival;
 mod workers;

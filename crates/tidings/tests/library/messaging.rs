@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use tidings::messaging::limits::{ANSWER_BYTES_MAX, SUBSCRIBER_QUEUE_MAX};
-use tidings::messaging::{AnswerError, MessagingError, Missed, MissedReason, Subscriber};
+use tidings::Instance;
+use tidings::messaging::{AnswerError, MessagingError, Missed, Subscriber};
 use tidings::test_cluster::TestCluster;
-use tidings::{Instance, Registry};
 use tidings_test_support::PATIENCE;
 use tidings_test_support::polling::eventually;
 use tokio::time::timeout;
@@ -13,15 +12,6 @@ use tokio::time::timeout;
 pub(crate) async fn next_text(subscriber: &mut Subscriber) -> Result<String, Missed> {
     let next = timeout(PATIENCE, subscriber.next()).await.expect("in time").expect("the member runs");
     next.map(|message| String::from_utf8_lossy(&message.data).into_owned())
-}
-
-/// Waits whenever the member is at its rate limit.
-async fn publish_patiently(member: &Registry, topic: &str, data: &str) {
-    let is_taken = async || match member.publish(topic, data).await {
-        Err(MessagingError::TooFast { .. }) => false,
-        other => other.map(|()| true).expect("no other limit is reached"),
-    };
-    eventually("the member takes the message", is_taken).await;
 }
 
 #[tokio::test]
@@ -44,61 +34,6 @@ async fn a_value_wakes_its_watch_and_no_watch_of_a_service() {
     assert!(timeout(PATIENCE, shards.next()).await.unwrap().unwrap().is_empty());
     b.leave().await.unwrap();
     assert!(shards.next().await.is_none());
-}
-
-#[tokio::test]
-async fn messages_cross_a_partition_in_order_and_outlast_their_sender() {
-    let mut cluster = TestCluster::start(["a", "b", "c"]).await.unwrap();
-    let mut at_c = cluster.member("c").subscribe("t").unwrap();
-    cluster.partition(["c"]);
-    for n in 0..500 {
-        publish_patiently(cluster.member("a"), ["t", "other"][n % 2], &n.to_string()).await;
-    }
-    cluster.member("a").leave().await.unwrap();
-    cluster.heal();
-    let mut numbers = Vec::new();
-    while numbers.len() < 250 {
-        numbers.extend(next_text(&mut at_c).await.map(|text| text.parse::<usize>().unwrap()));
-    }
-    assert_eq!(numbers, Vec::from_iter((0..500).step_by(2)));
-}
-
-#[tokio::test]
-async fn a_slow_subscriber_gets_a_notice_and_holds_up_no_other() {
-    let names = ["a", "b", "c", "d"];
-    let cluster = TestCluster::start(names).await.unwrap();
-    let (mut slow, mut quick) =
-        (cluster.member("a").subscribe("t").unwrap(), cluster.member("a").subscribe("t").unwrap());
-    for n in 0..SUBSCRIBER_QUEUE_MAX + 10 {
-        publish_patiently(cluster.member(names[n % names.len()]), "t", "").await;
-        next_text(&mut quick).await.unwrap();
-    }
-    let queued: Vec<_> = std::iter::from_fn(|| slow.try_next()).collect();
-    assert_eq!(queued.iter().position(Result::is_err), Some(SUBSCRIBER_QUEUE_MAX - 1));
-    assert_eq!(queued.last().unwrap().as_ref().unwrap_err().reason, MissedReason::SlowReader);
-    publish_patiently(cluster.member("a"), "t", "again").await;
-    assert_eq!(next_text(&mut slow).await.unwrap(), "again");
-}
-
-#[tokio::test]
-async fn a_query_has_one_result_of_each_member() {
-    let cluster = TestCluster::start(["fails", "hangs", "large", "none", "too-large"]).await.unwrap();
-    let member = |name| cluster.member(name);
-    member("fails").answer("q", |_| async { Err::<&str, _>("no disk".into()) }).unwrap().keep();
-    member("hangs").answer("q", |_| std::future::pending::<Result<&str, _>>()).unwrap().keep();
-    member("large").answer("q", |query| async move { Ok(query.data.repeat(ANSWER_BYTES_MAX / 2)) }).unwrap().keep();
-    member("too-large").answer("q", |_| async { Ok(vec![0; ANSWER_BYTES_MAX + 1]) }).unwrap().keep();
-
-    let answers = member("none").query("q", "ab").with_timeout(Duration::from_secs(4)).await.unwrap().all().await;
-    let too_large = MessagingError::AnswerTooLarge(ANSWER_BYTES_MAX + 1).to_string();
-    let wanted = [
-        Err(AnswerError::Failed("no disk".into())),
-        Err(AnswerError::TimedOut),
-        Ok("ab".repeat(ANSWER_BYTES_MAX / 2).into()),
-        Err(AnswerError::NoHandler),
-        Err(AnswerError::Failed(too_large.into())),
-    ];
-    assert_eq!(answers.into_iter().map(|answer| answer.result).collect::<Vec<_>>(), wanted);
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use tidings_test_support::polling::eventually;
 use tidings_test_support::{PATIENCE, cluster};
 use tokio::time::timeout;
 
-use crate::workers::{FIVE_WORKERS, KEYS, KeyHistory, Owners, keys, offer, random_partition, start, watch};
+use crate::workers::{FIVE_WORKERS, KEYS, keys, offer, random_partition, start, watch};
 
 const ENDLESS: Duration = Duration::MAX;
 
@@ -83,34 +83,6 @@ async fn a_restart_at_another_port_moves_no_key_and_no_call() {
     assert_eq!(sent_to_c(Box::<Rendezvous>::default()), of_c.iter().cloned().collect());
     assert_eq!(sent_to_c(Box::<Maglev>::default()), by_maglev);
     assert_eq!(gained(&mut watch(&c).with_grace(ENDLESS)).await, of_c);
-}
-
-#[tokio::test]
-async fn within_the_grace_a_pause_moves_no_key_but_a_drain_does() {
-    let mut cluster = start(&["a", "b", "c"], &[]).await;
-    let owners = Owners::follow(&cluster, &["a", "b", "c"], ENDLESS);
-    owners.until_divided_among(&["a", "b", "c"]).await;
-    cluster.pause("c").await;
-    cluster.settle().await.unwrap();
-    cluster.resume("c");
-    cluster.settle().await.unwrap();
-    owners.until_divided_among(&["a", "b", "c"]).await;
-    assert_eq!(owners.longest_shared(), Duration::ZERO);
-    cluster.member("c").drain(PATIENCE).await.unwrap();
-    owners.until_divided_among(&["a", "b"]).await;
-}
-
-#[tokio::test]
-async fn a_worker_that_is_paused_beyond_the_grace_shares_its_keys_until_it_resumes() {
-    let mut cluster = start(&["a", "b", "c"], &[]).await;
-    let owners = Owners::follow(&cluster, &["a", "b", "c"], Duration::from_millis(300));
-    owners.until_divided_among(&["a", "b", "c"]).await;
-    cluster.pause("c").await;
-    let is_taken = |key: &KeyHistory| key.owners.iter().any(|owner| *owner != "c");
-    eventually("a and b own all keys", async || owners.0.lock().unwrap().iter().all(is_taken)).await;
-    cluster.resume("c");
-    owners.until_divided_among(&["a", "b", "c"]).await;
-    assert!(owners.longest_shared() > Duration::ZERO);
 }
 
 #[tokio::test]

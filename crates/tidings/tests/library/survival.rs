@@ -1,11 +1,11 @@
-//! What lookups and pickers return after most members, or all others, have crashed: real members on loopback.
+//! What lookups and pickers return after all other members have crashed: real members on loopback.
 
 use std::sync::{Arc, Mutex};
 
 use tidings::registry::{JoinPolicy, Registration, Registry};
 use tidings::select::Picker;
 use tidings::select::chain::{Chain, When};
-use tidings_core::view::{KeepReason, LookupError, Service, Status};
+use tidings_core::view::{KeepReason, Service, Status};
 use tidings_test_support::members::{self, builder, member, soon};
 
 async fn web(member: &Registry, port: u16) -> Registration {
@@ -20,51 +20,6 @@ async fn until(member: &Registry, is_such: impl Fn(&Service) -> bool) {
 /// The number of healthy instances, and of stale ones.
 fn sizes(web: &Service) -> (usize, usize) {
     (web.healthy().len(), web.stale().count())
-}
-
-/// Twenty members with an instance of `web` each. The first member already lists all of them.
-async fn twenty() -> Vec<(Registry, Registration)> {
-    let mut members: Vec<(Registry, Registration)> = Vec::new();
-    for n in 0..20 {
-        let seeds: Vec<&Registry> = members.iter().map(|(first, _)| first).take(1).collect();
-        let member = member(&format!("member-{n}"), &seeds).await;
-        let registration = web(&member, 1_000 + n).await;
-        members.push((member, registration));
-    }
-    until(&members[0].0, |web| web.healthy().len() == 20).await;
-    members
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn fifteen_of_twenty_that_crash_at_once_are_kept_as_stale() {
-    let mut members = twenty().await;
-    for (member, registration) in members.drain(5..) {
-        // Dropping the last handle ends the member without a leave message, as in a crash.
-        registration.keep();
-        drop(member);
-    }
-    let reader = members[0].0.clone();
-    until(&reader, |web| sizes(web) == (5, 15)).await;
-    let web = reader.lookup("web").expect("five are healthy");
-    assert_eq!(web.kept(), Some(KeepReason::MassDrop));
-    assert_eq!(reader.seam().member_stats().await.expect("it runs").view.mass_drops, 1);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn fifteen_of_twenty_that_are_withdrawn_are_gone_and_the_last_five_as_well() {
-    let mut members = twenty().await;
-    let reader = members[0].0.clone();
-    for left in [5, 0] {
-        let mut kept = Vec::new();
-        for (member, registration) in members.drain(left..) {
-            soon(registration.withdraw()).await.expect("it is withdrawn");
-            kept.push(member);
-        }
-        until(&reader, |web| web.all().len() == left).await;
-        // Withdrawn instances never trigger self-preservation.
-        assert_eq!(reader.seam().member_stats().await.expect("it runs").view.mass_drops, 0);
-    }
-    assert_eq!(reader.last_known("web").unwrap_err(), LookupError::UnknownService { name: "web".into() });
 }
 
 #[tokio::test(flavor = "multi_thread")]

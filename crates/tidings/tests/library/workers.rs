@@ -84,6 +84,7 @@ impl Owners {
         eventually(&format!("{workers:?} divide the keys"), is_divided).await;
     }
 
+    #[allow(dead_code, reason = "only the benchmark measures it")]
     pub(crate) fn longest_shared(&self) -> Duration {
         self.0.lock().unwrap().iter().map(|key| key.longest_shared).max().unwrap()
     }

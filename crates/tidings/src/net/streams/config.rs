@@ -169,6 +169,9 @@ pub(super) fn endpoint_config(reset_key: Arc<dyn HmacKey>) -> EndpointConfig {
     // Greasing would clear QUIC's fixed bit, which tells QUIC from gossip: see `QUIC_FIRST_BYTE`.
     config.grease_quic_bit(false);
     config.max_udp_payload_size(QUIC_DATAGRAM_BYTES_MAX).expect("1,200 bytes is the least that QUIC allows");
+    if crate::host::is_simulated() {
+        config.rng_seed(crate::host::random::random_bytes().ok());
+    }
     config.cid_generator(|| Box::new(RandomIds(SystemRandom::new())));
     config
 }

@@ -1,0 +1,186 @@
+//! Random histories of sharded workers, checked against the guarantees in the guide on sharding.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+use tidings::select::shard::KeyWatch;
+use tidings::select::{Selector, key_hash};
+use tidings::simulation::{Simulation, TICK};
+use tidings::{Builder, Instance};
+
+use super::{Ended, ms, secs, seeds};
+
+const WORKERS: [&str; 5] = ["a", "b", "c", "d", "e"];
+const KEYS: usize = 60;
+const GRACE: Duration = secs(3);
+
+/// The keys of each running worker, as it has been told.
+#[derive(Clone, Default)]
+struct Owned(Rc<RefCell<BTreeMap<&'static str, BTreeSet<String>>>>);
+
+/// The keys of a worker end with its program.
+struct Running(Owned, &'static str);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.0.0.borrow_mut().remove(self.1);
+    }
+}
+
+async fn work(builder: Builder, name: &'static str, owned: Owned) -> Ended {
+    let registry = builder.start().await?;
+    let _instance = registry.register(Instance::on_port("jobs", 80)?.with_id("jobs")).await?;
+    let keys = KeyWatch::of(&registry, "jobs", Selector::new(), (0..KEYS).map(|key| key.to_string()));
+    let mut keys = keys.with_grace(GRACE).with_majority_of(WORKERS.len());
+    let follow = async {
+        let running = Running(owned, name);
+        while let Some(moved) = tokio::select! { moved = keys.next() => moved, () = registry.gate().closed() => None } {
+            let mut all = running.0.0.borrow_mut();
+            let own = all.entry(name).or_default();
+            assert!(
+                moved.lost.iter().all(|key| own.remove(key)) && moved.gained.into_iter().all(|key| own.insert(key))
+            );
+        }
+        std::io::Result::Ok(())
+    };
+    Ok(registry.serve_until_signal(follow, secs(20)).await?)
+}
+
+impl Owned {
+    fn of(&self, worker: &str) -> BTreeSet<String> {
+        self.0.borrow().get(worker).cloned().unwrap_or_default()
+    }
+
+    /// How many keys these workers own in all, and how many different ones.
+    fn counts(&self, workers: &[&str]) -> (usize, usize) {
+        let all = self.0.borrow();
+        let keys = || workers.iter().filter_map(|worker| all.get(worker)).flatten();
+        (keys().count(), keys().collect::<BTreeSet<_>>().len())
+    }
+
+    /// Whether each key has one owner, which is one of these.
+    fn is_divided_among(&self, workers: &[&str]) -> bool {
+        self.counts(workers) == (KEYS, KEYS) && self.counts(&WORKERS).0 == KEYS
+    }
+}
+
+struct History {
+    simulation: Simulation,
+    owned: Owned,
+    /// The keys of each worker while all five run.
+    shares: BTreeMap<&'static str, BTreeSet<String>>,
+}
+
+impl History {
+    fn new(seed: u64) -> Self {
+        let (mut simulation, owned) = (Simulation::new(seed), Owned::default());
+        for name in WORKERS {
+            let owned = owned.clone();
+            simulation.host(name, async move |builder| work(builder, name, owned.clone()).await);
+        }
+        simulation.settle();
+        simulation.run_until(|_| owned.is_divided_among(&WORKERS) && owned.0.borrow().len() == WORKERS.len());
+        let shares = owned.0.borrow().clone();
+        Self { simulation, owned, shares }
+    }
+
+    /// Runs for a time in which `holds` must always be true.
+    #[track_caller]
+    fn always(&mut self, time: Duration, what: &str, holds: impl Fn(&Self) -> bool) {
+        for _ in 0..time.as_millis() / (5 * TICK).as_millis() {
+            self.simulation.run_for(5 * TICK);
+            assert!(holds(self), "not true: {what}");
+        }
+    }
+
+    fn keep_their_keys(&self, workers: &[&str]) -> bool {
+        workers.iter().all(|worker| self.owned.of(worker).is_superset(&self.shares[worker]))
+    }
+
+    fn split(&mut self, sides: [&[&str]; 3]) {
+        sides[..2].iter().for_each(|side| self.simulation.partition(*side));
+        let majority = if sides[2].len() > WORKERS.len() / 2 { sides[2] } else { &[] };
+        let is_safe = |it: &Self| {
+            let (owners, keys) = it.owned.counts(&WORKERS);
+            owners == keys && it.keep_their_keys(majority)
+        };
+        self.always(secs(3), "no key has two owners, and the majority keeps its own", is_safe);
+        assert_eq!(self.owned.counts(&WORKERS), self.owned.counts(majority), "a minority has no keys after 3 s");
+        self.always(secs(6), "no key has two owners, and the majority keeps its own", is_safe);
+        assert!(majority.is_empty() || self.owned.is_divided_among(majority), "the majority has all keys");
+        self.simulation.heal();
+    }
+
+    fn return_within_the_grace(&mut self, worker: &'static str, others: &[&str], is_killed: bool, away: Duration) {
+        // A member that fails again within 10 s after its return waits longer before it is back.
+        self.simulation.run_for(secs(8));
+        let nothing_moves = |it: &Self| others.iter().all(|other| it.owned.of(other) == it.shares[other]);
+        if is_killed {
+            self.simulation.kill(worker);
+        } else {
+            self.simulation.pause(worker);
+        }
+        self.always(away, "no key moves during the grace", nothing_moves);
+        if is_killed {
+            self.simulation.restart(worker);
+        } else {
+            self.simulation.resume(worker);
+        }
+        self.always(GRACE, "no key moves after a return within the grace", nothing_moves);
+    }
+
+    fn go_away(&mut self, worker: &'static str, others: &[&str], is_drained: bool) {
+        if is_drained {
+            self.simulation.terminate(worker);
+        } else {
+            self.simulation.kill(worker);
+        }
+        let within = if is_drained { ms(500) } else { GRACE + secs(1) };
+        self.always(within, "only the keys of the worker that goes move", |it| it.keep_their_keys(others));
+        assert!(self.owned.is_divided_among(others), "its keys have moved within {within:?}");
+        self.simulation.restart(worker);
+    }
+
+    /// Each worker has the keys again that it had at first.
+    fn recover(&mut self) {
+        self.simulation.settle();
+        self.simulation.run_for(secs(2));
+        assert!(*self.owned.0.borrow() == self.shares, "the keys are back at their owners");
+    }
+}
+
+#[test]
+fn the_guarantees_for_sharded_workers_hold() {
+    for seed in seeds() {
+        let mut history = History::new(seed);
+        for round in 0..4 {
+            let draw = |what: &str| key_hash(format!("{seed} {round} {what}").as_bytes());
+            let mut workers = WORKERS;
+            workers.sort_by_key(|name| draw(name));
+            let (worker, others) = (workers[0], &workers[1..]);
+            match draw("fault") % 6 {
+                kind @ (0 | 1) => history.return_within_the_grace(worker, others, kind == 0, ms(draw("away") % 2_000)),
+                kind @ (2 | 3) => history.go_away(worker, others, kind == 2),
+                _ => {
+                    let (first, rest) = workers.split_at(1 + draw("first") as usize % 2);
+                    let (second, rest) = rest.split_at(usize::from(draw("second") % 3 == 0));
+                    history.split([first, second, rest]);
+                }
+            }
+            history.recover();
+        }
+    }
+}
+
+#[test]
+fn a_worker_that_is_paused_beyond_the_grace_shares_its_keys_until_it_resumes() {
+    let mut history = History::new(1);
+    history.simulation.pause("e");
+    history.simulation.run_for(GRACE * 2);
+    assert_eq!(history.owned.counts(&WORKERS[..4]), (KEYS, KEYS));
+    assert_eq!(history.owned.of("e"), history.shares["e"]);
+    history.simulation.resume("e");
+    history.recover();
+}
