@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use criterion::{BenchmarkId, Criterion, criterion_group, criterion_main};
 use tidings::select::balance::BalancerName;
-use tidings::select::{Call, Outcome, Picker};
+use tidings::select::{Call, Outcome, Picker, Subset};
 use tidings_core::effect::Event;
 use tidings_core::membership::NodeId;
 use tidings_core::view::View;
@@ -47,6 +47,8 @@ fn path(criterion: &mut Criterion) {
     let mut next = walk(&pickers);
     group.bench_function("of_1000_services", |b| b.iter(|| call(next())));
     group.bench_function("of_one_service", |b| b.iter(|| call(&pickers[500])));
+    let narrow = Picker::new(view.reader(), "service-500").with_subset(Subset::of(5, "caller"));
+    group.bench_function("with_a_preference", |b| b.iter(|| call(&narrow)));
     let now = pickers[0].clock().now();
     let told = Call::new();
     group.bench_function("of_one_service_told_the_time", |b| {
