@@ -142,6 +142,8 @@ fn the_library_opens_sockets_only_where_a_simulation_replaces_them() {
             continue;
         }
         for (line, code) in file.code().take(file.first_test_line() - 1) {
+            // The simulated network mirrors tokio's paths.
+            let code = code.replace("turmoil_net::shim::tokio::net", "");
             let is_tcp_of_std = code.contains("std::net") && code.contains("Tcp");
             if is_tcp_of_std || real.iter().any(|name| names(&code, name)) {
                 breaches.push(file.breach(line, "use host::tcp or net::udp_port"));
