@@ -2,8 +2,10 @@
 #![cfg(unix)]
 
 use serde_json::Value;
-use tidings::{Registry, blocking, select::shard::owner_of};
+use tidings::select::shard::{KeyWatch, owner_of};
+use tidings::{Instance, Registry, Selector, blocking};
 
+use crate::support::polling::eventually;
 use crate::support::process::{Process, output, tidings_at};
 use crate::support::request::request;
 use crate::tags::{get, shown};
@@ -30,4 +32,29 @@ fn an_agent_names_the_owners_that_a_program_computes() {
     let (code, _, stderr) = output(&mut tidings_at(&http, &["owner", "other", "k"]));
     assert!(code == Some(3) && stderr.contains("no healthy instance"), "{code:?} {stderr}");
     assert_eq!(request(&http, "GET", "/v2/services/cache/owner", "", &Value::Null).unwrap().0, 400);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_agent_follows_the_selector_and_the_majority_of_the_workers() {
+    let (_a, http) = Process::agent("a", &["--service", "name=jobs,addr=h:1"]);
+    let agent = get(&http, "/v2/agent");
+    let builder = Registry::builder(agent["cluster"].as_str().unwrap(), "b");
+    let worker = builder.join([agent["member"]["addr"].as_str().unwrap()]).start().await.unwrap();
+    let _instance = worker.register(Instance::on_port("jobs", 2).unwrap().with_tag("on")).await.unwrap();
+    let selector = Selector::new().filter("on in tags".parse().unwrap());
+    let owner = |key: &str| output(&mut tidings_at(&http, &["owner", "jobs", key]));
+    for workers in [1, 3] {
+        let mut keys = KeyWatch::of(&worker, "jobs", selector.clone(), ["k"]).with_majority_of(workers);
+        let work = tokio::spawn(async move { while keys.next().await.is_some() {} });
+        let is_as_at_the_workers = |key| match owner(key) {
+            (Some(0), shown, _) => workers == 1 && shown.contains(":2"),
+            (code, _, why) => workers == 3 && code == Some(3) && why.contains("more than half of its 3 workers"),
+        };
+        let keys = ["a", "b", "c", "d", "e", "f"];
+        eventually("the agent knows the rules", async || keys.into_iter().all(is_as_at_the_workers)).await;
+        assert!(!get(&http, "/v2/services/jobs").to_string().contains(Instance::WORKER));
+        work.abort();
+        work.await.unwrap_err();
+    }
+    eventually("the rules end with the watch", async || owner("a").0 == Some(0)).await;
 }

@@ -241,7 +241,7 @@ fn once_renders_the_file_once_and_dry_writes_nothing() {
 }
 
 /// The file that a template of `contrib/templates` gives.
-fn shipped(http: &str, name: &str) -> String {
+pub(crate) fn shipped(http: &str, name: &str) -> String {
     let spec = format!("{}/contrib/templates/{name}:unused", env!("CARGO_MANIFEST_DIR"));
     let (code, stdout, stderr) = output(&mut tidings_at(http, &["template", &spec, "--dry"]));
     assert_eq!(code, Some(0), "{name}: {stderr}");

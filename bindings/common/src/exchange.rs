@@ -14,12 +14,11 @@ use std::task::{Context, Poll, Waker};
 
 use tidings::internal::http_rules::{REPEATED_BODY_MAX, is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use tidings::select::Candidate;
-use tidings::{CallError, Failure, Outcome, ServiceClient};
+use tidings::{Call, CallError, Failure, Outcome, ServiceClient};
 
 use crate::arguments::{Arguments, FromValue as _};
 use crate::object::{Methods, no_method};
 use crate::process::{Process, lock};
-use crate::service::read_call;
 use crate::{Error, ErrorKind, Object, Task, Value};
 
 type RunningCall = Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
@@ -47,10 +46,8 @@ struct BegunTry {
     outcome: Weak<OnceLock<Outcome>>,
 }
 
-pub(crate) fn begin(client: ServiceClient, arguments: &mut Arguments) -> Result<Value, Error> {
-    let is_repeatable = arguments.take("idempotent")?;
-    let call = read_call(arguments)?;
-    let call = if is_repeatable { call.idempotent() } else { call };
+pub(crate) fn begin(client: ServiceClient, call: Call) -> Result<Value, Error> {
+    let is_repeatable = call.is_idempotent();
     let timers = Process::current().timers()?;
     let begun = Arc::<Mutex<_>>::default();
     let slot = Arc::clone(&begun);

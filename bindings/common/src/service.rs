@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tidings::blocking::AsyncSource;
+use tidings::internal::KeyOwners;
 use tidings::registry::{LookupScope, ServiceInstance};
-use tidings::select::shard::owner_of;
 use tidings::select::{Candidate, Pick};
 use tidings::{Call, Outcome, Registry, Service, ServiceClient, ServiceWatch};
 use tokio::time::{Instant, timeout_at};
@@ -23,6 +23,8 @@ struct ServiceHandle {
     registry: Registry,
     name: String,
     client: ServiceClient,
+    /// Whether a call with a key may go only to its owner.
+    needs_owner: bool,
     /// Mocks then stand in for the instances, so there are none to wait for.
     is_passing_through: bool,
     /// The result of the last lookup, and a number that changes with it.
@@ -54,11 +56,9 @@ pub(crate) fn open(
     let registry = registry.scoped(LookupScope::of(namespace.as_deref(), group.as_deref()));
     let client = clients.of(&registry, (name.clone(), namespace, group), InstanceChoice::read(arguments)?)?;
     let client = client.with_failover(read_failover(arguments)?).map_err(|error| ErrorKind::Invalid.with(error))?;
-    Ok(Object::new(ServiceHandle { registry, name, client, is_passing_through, looked_up: Mutex::default() }))
-}
-
-pub(crate) fn read_call(arguments: &mut Arguments) -> Result<Call, Error> {
-    Ok(arguments.take::<Option<Bytes>>("key")?.map_or_else(Call::new, |key| Call::by_key(&key)))
+    let needs_owner = arguments.take::<Option<_>>("only_owner")?.unwrap_or(false);
+    let looked_up = Mutex::default();
+    Ok(Object::new(ServiceHandle { registry, name, client, needs_owner, is_passing_through, looked_up }))
 }
 
 /// The healthy instances that the caller has chosen.
@@ -80,6 +80,11 @@ fn require_chosen(service: &Service, client: &ServiceClient) -> Result<(), Error
 }
 
 impl ServiceHandle {
+    fn read_call(&self, arguments: &mut Arguments) -> Result<Call, Error> {
+        let with_key = if self.needs_owner { Call::to_owner } else { Call::by_key };
+        Ok(arguments.take::<Option<Bytes>>("key")?.map_or_else(Call::new, |key| with_key(&key)))
+    }
+
     /// A number and the healthy instances; nothing if the caller has those of this number already.
     fn lookup(&self, known: Option<u32>) -> Result<Value, Error> {
         let service = self.registry.lookup(&self.name)?;
@@ -122,17 +127,23 @@ impl Methods for ServiceHandle {
             }
             "owner" => {
                 let key: Bytes = arguments.take("key")?;
-                let service = self.registry.lookup(&self.name)?;
+                self.registry.lookup(&self.name)?;
+                let service = self.registry.scoped(LookupScope::all()).lookup(&self.name)?;
+                let owners = KeyOwners::of(&service, self.client.picker().selector());
                 let nobody = || ErrorKind::NoInstance.with(format_args!("no instance of {:?} owns keys", self.name));
-                records::instance(owner_of(&service, &key).ok_or_else(nobody)?)
+                records::instance(owners.owner_of(&key)?.filter(|owner| owner.is_healthy()).ok_or_else(nobody)?)
             }
             "pick" => {
-                let pick = self.client.pick_for(&read_call(arguments)?)?;
+                let pick = self.client.pick_for(&self.read_call(arguments)?)?;
                 let address = pick.address().to_string();
                 let open = OpenPick { candidate: Arc::clone(pick.candidate()), pick: Mutex::new(Some(pick)) };
                 Value::List(vec![address.into(), Object::new(open).into()])
             }
-            "exchange" => exchange::begin(self.client.clone(), arguments)?,
+            "exchange" => {
+                let is_repeatable = arguments.take("idempotent")?;
+                let call = self.read_call(arguments)?;
+                exchange::begin(self.client.clone(), if is_repeatable { call.idempotent() } else { call })?
+            }
             _ => return Err(no_method(method)),
         })
     }

@@ -39,13 +39,15 @@ export interface ServiceOptions {
   attemptTimeout?: number;
   /** How many further instances a call may try: 0 to 7, and 2 by default. */
   retries?: number;
+  /** A call with a key goes to the worker that owns the key, or fails. */
+  onlyOwner?: boolean;
 }
 
 /** In the order in which the native module reads them. */
 const CHOICES = ["namespace", "group", "version", "tags", "meta", "preferOwnZone", "balancer"] as const;
 const TIMES = ["slowStart", "deadline", "attemptTimeout"] as const;
 /** @internal */
-export const SERVICE_OPTIONS: readonly string[] = [...CHOICES, ...TIMES, "retries"];
+export const SERVICE_OPTIONS: readonly string[] = [...CHOICES, ...TIMES, "retries", "onlyOwner"];
 
 /** An instance that was picked for one call. Report how the call ended, so that failing instances are ejected. */
 export class Pick {
@@ -91,7 +93,7 @@ export class Service {
     warnOfUnknown("a service", options, SERVICE_OPTIONS);
     const values = [...CHOICES.map((one) => options[one]), ...TIMES.map((one) => seconds(options[one]))];
     this.name = name;
-    this.native = call(member, "service", name, ...values, options.retries);
+    this.native = call(member, "service", name, ...values, options.retries, options.onlyOwner);
   }
 
   /** The healthy instances. Throws `no_instance`, with the reason, if there is none. */

@@ -33,6 +33,15 @@ class Choices(WithMembers):
         self.assertEqual(self.ports(member, prefer_own_zone=True), {1: 100})
         self.assertLess(self.ports(member, balancer="random", slow_start=3600)[2], 30)
 
+    def test_a_call_that_needs_its_owner_stays_there_although_it_fails(self):
+        for port in range(1, 4):
+            self.a.register("web", port)
+        strict, keys = self.a.service("web", only_owner=True), [str(number) for number in range(60)]
+        for key in keys * 2:
+            pick = strict.pick(key=key)
+            pick.finish("refused" if pick.address.endswith(":1") else "succeeded")
+            self.assertTrue(pick.address.endswith(f":{strict.owner(key).port}"))
+
     def test_a_call_has_its_retries_and_its_deadline(self):
         for port in range(1, 7):
             self.a.register("web", port)

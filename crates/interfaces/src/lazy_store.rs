@@ -10,6 +10,7 @@ use std::ops::{Bound, Deref, DerefMut};
 use std::sync::Arc;
 
 use tidings_agent_runtime::catalog::caller::CallerMachine;
+use tidings_agent_runtime::catalog::caller::with_weights_for_values;
 use tidings_agent_runtime::catalog::changes::{ChangeCursor, Changes};
 use tidings_agent_runtime::catalog::packed::{UnpackedCopy, unpack, unpack_differences};
 use tidings_core::collect::CollectTree as _;
@@ -100,7 +101,7 @@ impl<S: EntryStore> LazyStore<S> {
     /// Takes the present snapshots of services that may have changed.
     pub(crate) fn update(&mut self, snapshots: Vec<Arc<Service>>) {
         for snapshot in snapshots {
-            let snapshot = snapshot.seen_from(self.caller);
+            let snapshot = with_weights_for_values(snapshot.seen_from(self.caller));
             let mut service = self.services.remove(snapshot.name()).unwrap_or_else(|| FollowedService {
                 snapshot: Arc::new(Service::empty(snapshot.name())),
                 is_read: false,

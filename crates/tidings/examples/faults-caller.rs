@@ -9,7 +9,8 @@ use http_body_util::{BodyExt as _, Full};
 use tidings::select::grpc::Channel;
 use tidings::select::http::HttpClient;
 use tidings::select::reqwest::{ByName, ClientWithMiddleware};
-use tidings::{Builder, Registry};
+use tidings::select::{Picker, Subset};
+use tidings::{Builder, Call, Registry, Selector, ServiceClient};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
@@ -17,27 +18,38 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 enum FaultsClient {
-    Http(HttpClient),
+    Http(HttpClient, String),
     Reqwest(ClientWithMiddleware, String),
     Tonic(Channel),
 }
 
 impl FaultsClient {
     fn new(kind: &str, registry: &Registry, name: &str) -> Result<Self, Box<dyn Error>> {
-        let service = registry.service(name).with_deadline(TIMEOUT);
+        let service = match name.split('-').next() {
+            Some("zone") => registry.service(name).prefer_own_zone(registry),
+            Some("group") => registry.service(name).with_selector(Selector::new().group("vip").or_default_group()),
+            Some("subset") => ServiceClient::new(Picker::new(registry.reader(), name).with_subset(Subset::of(2, name))),
+            _ => registry.service(name),
+        };
+        let service = service.with_deadline(TIMEOUT);
         Ok(match kind {
             "reqwest" => {
                 Self::Reqwest(ByName::new(registry, reqwest::Client::builder).into_client()?, format!("http://{name}/"))
             }
             "tonic" => Self::Tonic(Channel::new(service)),
-            _ => Self::Http(HttpClient::new(service)),
+            _ => Self::Http(HttpClient::new(service), name.to_owned()),
         })
     }
 
-    async fn call(self) -> Option<()> {
+    async fn call(self, line: &str) -> Option<()> {
         match self {
-            Self::Http(client) => {
-                let request = http::Request::post("/").body(Full::new(Bytes::from("order"))).ok()?;
+            Self::Http(client, name) => {
+                let call = match name.split('-').next() {
+                    Some("key") => Call::by_key(line.as_bytes()),
+                    Some("session") => Call::new().to(client.service().picker().candidates().ok()?[0].token()),
+                    _ => Call::new(),
+                };
+                let request = http::Request::post("/").extension(call).body(Full::new(Bytes::from("order"))).ok()?;
                 let (head, body) = client.request(request).await.ok()?.into_parts();
                 body.collect().await.ok()?;
                 head.status.is_success().then_some(())
@@ -67,9 +79,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
         if !clients.contains_key(service) {
             clients.insert(service.to_owned(), FaultsClient::new(&kind, &registry, service)?);
         }
-        let call = clients[service].clone().call();
+        let client = clients[service].clone();
         tokio::spawn(async move {
-            let result = if call.await.is_some() { "ok" } else { "failed" };
+            let result = if client.call(&line).await.is_some() { "ok" } else { "failed" };
             println!("done {line} {result}");
         });
     }

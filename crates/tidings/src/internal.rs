@@ -22,6 +22,7 @@ pub use crate::registry::parent::{ParentMember, worker_variables};
 pub use crate::registry::protocol::ProtocolLayer;
 pub use crate::registry::seam::{AgentSeam, IdReader};
 pub use crate::select::filter::schema::{FieldKind, FieldValue, Fields, Schema};
+pub use crate::select::shard::owners::KeyOwners;
 pub use crate::store::journal::{Journal, JournalEntry, replays_whole};
 pub use crate::store::recorder::RECORDING_BYTES_MAX;
 pub use crate::store::state_file::{StateFile, StateFileContent};

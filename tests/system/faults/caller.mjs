@@ -7,11 +7,14 @@ const { Member, byName, httpAgent } = require("./");
 const TIMEOUT_MS = 2000;
 
 const member = await Member.start();
-const dispatcher = byName(member);
+const zoned = ["zone-broken-4", "zone-hung-4"].map((name) => member.service(name, { preferOwnZone: true }));
+const plain = byName(member, { services: zoned });
+let keys = 0;
 const axios = require("axios").create({ httpAgent: httpAgent(member), proxy: false, timeout: TIMEOUT_MS });
 const clients = {
   async fetch(url) {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const dispatcher = url.includes("//key-") ? plain.with({ key: String(keys++) }) : plain;
     const response = await fetch(url, { method: "POST", body: "order", dispatcher, signal });
     await response.text();
     return response.status;

@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import importlib
+import itertools
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -25,11 +26,14 @@ async def client(name):
     adapter = importlib.import_module(f"tidings.{name}")
     member = await sys.modules["tidings"].AsyncMember().start()
 
+    keys = itertools.count()
+
     # Each service has its own pool of connections, so that the rows do not disturb each other.
     @functools.cache
-    def session(_service):
+    def session(service):
         if name == "requests":
-            return adapter.Session(member)
+            chosen = member.service(service, prefer_own_zone=service.startswith("zone-"))
+            return adapter.Session(member, services=[chosen])
         if name == "httpx":
             return library.Client(transport=adapter.Transport(member))
         if name == "httpx2":
@@ -42,7 +46,8 @@ async def client(name):
             async with post(timeout=library.ClientTimeout(TIMEOUT_S)) as response:
                 await response.read()
                 return response.status == 200
-        return (await (post() if name == "httpx2" else asyncio.to_thread(post))).status_code == 200
+        with sys.modules["tidings"].call_options(key=str(next(keys)) if service.startswith("key-") else None):
+            return (await (post() if name == "httpx2" else asyncio.to_thread(post))).status_code == 200
 
     return call_http
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 from applications.java.programs import GRPC_JAVA, with_starter
-from faults.trial import BROKEN, HERE, HUNG, RECOVERS_WITHIN_S, REJECTING, Trial
+from faults.trial import BROKEN, HERE, HUNG, RECOVERS_WITHIN_S, REJECTING, Trial, preference_table
 from harness import builds, packages
 
 pytestmark = pytest.mark.step("faults")
@@ -116,3 +116,16 @@ def test_a_client_avoids_one_bad_instance_and_gives_up_no_service(client, machin
     rows = trial.run(machine.start("caller", *command, env=env, takes_input=True))
     print(line_of_manual(name, rows))
     assert not [f"{row.service}: {text}" for row in rows for text in violations(row, uses_xds)]
+
+
+@pytest.mark.parametrize("name", ["HttpClient", "requests", "fetch"])
+def test_each_preference_yields_to_broken_instances(name, machine):
+    build, *arguments = CLIENTS[name]
+    command = build(*arguments)
+    preferences = ["zone", "key", *(["subset", "session", "group"] if build is rust else [])]
+    trial = Trial(machine, "http", preference_table(preferences))
+    rows = trial.run(machine.start("caller", *command, env={"TIDINGS_ZONE": "near"}, takes_input=True))
+    for row in rows:
+        print(f"{name}, {row.service}: {row.failed_share(NOTICED_WITHIN_S):.1%}")
+        assert 0 < row.failed_share() and row.failed_share(NOTICED_WITHIN_S) <= FAILED_SHARE_MAX, row.service
+        assert row.fault.preference == "key" or len(trial.hit_ports[row.service]) <= 2, row.service

@@ -1,7 +1,8 @@
 """Runs the table of faults against one caller. Each row has its own service, whose instances stay passing.
 
 A caller prints `ready`. For each line `SERVICE NUMBER` on its input, it begins a POST or a gRPC call with a timeout of
-2 s, and at its end prints `done SERVICE NUMBER ok` or `done SERVICE NUMBER failed`.
+2 s, and at its end prints `done SERVICE NUMBER ok` or `done SERVICE NUMBER failed`. The first word of a
+service's name may be a preference: `zone`, `key`, and in Rust also `subset`, `session` and `group`.
 """
 
 import collections
@@ -21,6 +22,8 @@ RECOVERS_WITHIN_S = 5
 # A row begins this long after the one before, so that the caller has about three at a time.
 STAGGER_S = 9
 FIRST_PORT = 9000
+# What the first two instances of a row have, and the others lack.
+PREFERRED = {"zone": {"zone": "near"}, "group": {"group": "vip"}}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,6 +35,8 @@ class Fault:
     hits_all: bool = False
     # Whether the other instances are deregistered when it ends.
     leaves_it_alone: bool = False
+    # The rule by which the caller prefers the instances that it hits.
+    preference: str = ""
 
     @property
     def calls_for_s(self):
@@ -53,6 +58,11 @@ TABLE = [
     (LEFT_ALONE, 2),
     *itertools.product([REJECTING], [3, 2, 1]),
 ]
+
+
+def preference_table(preferences):
+    faults = [dataclasses.replace(fault, name=f"{name}-{fault.name}", preference=name) for name in preferences for fault in (BROKEN, HUNG)]
+    return [(fault, 4) for fault in faults]
 
 
 @dataclasses.dataclass
@@ -84,15 +94,17 @@ class Row:
 
 
 class Trial:
-    def __init__(self, machine, protocol):
+    def __init__(self, machine, protocol, table=TABLE):
         self.agent = machine.start_agent(0, "--xds")
         self.servers = machine.start("servers", "node", HERE / "servers.mjs", protocol, takes_input=True)
+        self.hit_ports = {}
         ports = itertools.count(FIRST_PORT)
-        self.rows = [Row(fault, list(itertools.islice(ports, size))) for fault, size in TABLE]
+        self.rows = [Row(fault, list(itertools.islice(ports, size))) for fault, size in table]
         for row in self.rows:
             for port in row.ports:
                 self.servers.tell(f"{port} works")
-                self.agent.register(row.service, str(port), port=port)
+                fields = PREFERRED.get(row.fault.preference, {}) if port in row.ports[:2] else {}
+                self.agent.register(row.service, str(port), port=port, **fields)
 
     def run(self, caller):
         caller.wait_for_line("(?m)^ready$", 180)
@@ -118,12 +130,19 @@ class Trial:
             row.requests = [(port, at - row.began_at) for port, at in requests if port in row.ports]
         return self.rows
 
+    def _ports_to_hit(self, row):
+        """With a preference, all that have had calls so far."""
+        if row.fault.preference in ("", "key"):
+            return row.ports if row.fault.hits_all else row.ports[: 2 if row.fault.preference else 1]
+        return {int(port) for port in re.findall(r"got (\d+)", self.servers.log())} & set(row.ports)
+
     def _change_instances(self, row, number):
         if number == 0:
             row.began_at = time.time()
             # Overloaded instances can do half of their calls.
             milliseconds = 2 * 1000 * len(row.ports) // RATE
-            for port in row.ports if row.fault.hits_all else row.ports[:1]:
+            self.hit_ports[row.service] = self._ports_to_hit(row)
+            for port in self.hit_ports[row.service]:
                 self.servers.tell(f"{port} {row.fault.behaviour} {milliseconds}")
         elif number == row.fault.seconds * RATE:
             for port in row.ports:

@@ -51,6 +51,7 @@ class ServiceOptions(TypedDict, total=False):
     deadline: float | None
     attempt_timeout: float | None
     retries: int | None
+    only_owner: bool
 
 
 class InstanceChanges(InstanceFields, total=False):

@@ -14,9 +14,6 @@ pub use tidings_registrations::rule_keys::{CONSUL_ORIGINAL, ZOOKEEPER_PATH};
 /// The key with the data of a ZooKeeper node.
 pub const ZOOKEEPER_DATA: &str = "tidings-zookeeper-data";
 
-/// The key with a weight of Nacos that is a fraction.
-pub const NACOS_WEIGHT: &str = "tidings-nacos-weight";
-
 /// The key with the value that an import has in etcd. It is the only private one that an import keeps.
 pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 
@@ -24,7 +21,7 @@ pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 pub const WEIGHT: &str = "weight";
 
 /// The keys of private metadata.
-const PRIVATE_KEYS: [&str; 17] = [
+const PRIVATE_KEYS: [&str; 19] = [
     "tidings-etcd-value",
     ETCD_LEASE,
     EUREKA,
@@ -38,7 +35,9 @@ const PRIVATE_KEYS: [&str; 17] = [
     ZOOKEEPER_PATH,
     ZOOKEEPER_DATA,
     NACOS,
-    NACOS_WEIGHT,
+    Instance::FRACTIONAL_WEIGHT,
+    Instance::UNSCALED_WEIGHT,
+    Instance::WORKER,
     IMPORTED_ETCD_VALUE,
     WEIGHT_SET,
     Instance::MACHINE,
@@ -49,9 +48,9 @@ pub fn public_meta(instance: &Instance) -> impl Iterator<Item = (&str, &str)> {
     instance.meta.iter().map(|(key, value)| (&**key, &**value)).filter(|(key, _)| !is_private(key))
 }
 
-/// The weight of an instance, if an operator has set it.
+/// The weight of an instance, if an operator has set it. It is not scaled, like those that clients state.
 pub fn operator_weight(instance: &Instance) -> Option<u32> {
-    OperatorChanges::has_set_weight(instance).then_some(instance.weight)
+    OperatorChanges::has_set_weight(instance).then(|| instance.unscaled_weight().unwrap_or(instance.weight))
 }
 
 /// The metadata for the clients of other registries. An operator's weight replaces the one that the instance states.
@@ -82,7 +81,8 @@ pub(crate) fn meta_with_fields(instance: &Instance) -> BTreeMap<&str, String> {
     let mut all: BTreeMap<_, _> =
         client_meta(instance).into_iter().map(|(key, value)| (key, value.into())).collect_tree();
     all.extend(instance.zone.as_deref().map(|zone| ("zone", zone.to_owned())));
-    all.extend((instance.weight != Instance::WEIGHT_DEFAULT).then(|| (WEIGHT, instance.weight.to_string())));
+    let is_default = instance.weight == Instance::WEIGHT_DEFAULT && instance.unscaled_weight().is_none();
+    all.extend((!is_default).then(|| (WEIGHT, instance.weight.to_string())));
     all
 }
 
@@ -95,10 +95,11 @@ pub fn id_for(text: &str) -> tidings_core::records::Key {
     format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes())).as_str().into()
 }
 
-/// The record as clients see it.
+/// The record as clients see it, with the weight that was written.
 pub fn public_record(instance: &Instance) -> Cow<'_, Instance> {
     let mut record = Cow::Borrowed(instance);
     if instance.meta.keys().any(|key| is_private(key)) {
+        record.to_mut().weight = instance.unscaled_weight().unwrap_or(instance.weight);
         record.to_mut().meta.retain(|key, _| !is_private(key));
     }
     record

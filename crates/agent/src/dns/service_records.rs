@@ -46,10 +46,9 @@ impl<'a> AnswerInstances<'a> {
             false => CallerMachine::Own,
         };
         let is_for_other_machine = caller != CallerMachine::Own;
-        let seen: Option<Vec<_>> =
-            is_for_other_machine.then(|| services.iter().map(|one| one.seen_from(caller)).collect());
+        let seen: Vec<_> = services.iter().map(|one| one.seen_from(caller).with_whole_weights()).collect();
         let request = SelectionRequest {
-            services: seen.as_deref().unwrap_or(services),
+            services: &seen,
             is_for_other_machine,
             region,
             tag,

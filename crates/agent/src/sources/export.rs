@@ -56,7 +56,8 @@ impl ExportedServices {
 
 /// The instances of a service that this cluster itself has, each once, with the health that this agent sees.
 pub fn own_instances(service: &Arc<Service>) -> Vec<Import> {
-    let mut instances: Vec<_> = listed(service).filter_map(|one| exported(&one)).collect();
+    let service = Arc::clone(service).with_whole_weights();
+    let mut instances: Vec<_> = listed(&service).filter_map(|one| exported(&one)).collect();
     instances.iter_mut().for_each(|import| remove_private_meta(&mut import.instance));
     instances
 }

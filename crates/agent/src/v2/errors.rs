@@ -18,7 +18,7 @@ pub struct ErrorDetailsJson {
     #[schemars(extend("enum" = [
         "bad_request", "unauthorized", "forbidden", "wrong_host", "wrong_origin", "not_found", "method_not_allowed",
         "conflict", "timeout", "too_large", "unavailable", "internal", "owner_refused", "unknown_region",
-        "too_many", "not_operator",
+        "too_many", "not_operator", "no_owner",
     ]))]
     pub code: Cow<'static, str>,
     /// The description of the error, for people.

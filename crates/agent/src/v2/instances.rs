@@ -40,6 +40,10 @@ pub struct InstanceJson {
     /// 0.1.6 it is absent if it equals `healthy` and the instance is not kept.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gets_calls: Option<bool>,
+    /// Present if the service has a weight that is a fraction: the weight in whole numbers of the same ratio. Balance
+    /// by it, and otherwise by the weight of the record.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scaled_weight: Option<u32>,
     /// Present for a shared instance without a lease, which does not depend on its member: its zone, which may be
     /// empty.
     #[serde(skip_serializing_if = "Option::is_none")]

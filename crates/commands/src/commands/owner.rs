@@ -18,8 +18,9 @@ Exit codes: 3 if the service has no healthy instance.";
 
 /// Show the instance of a service that owns a key.
 ///
-/// Every member computes the same owner from the same healthy instances, whatever its language. This is no lock: while
-/// a change spreads, two members can name different owners.
+/// Every member computes the same owner from the same healthy instances, whatever its language. It follows the
+/// selector, the grace and the majority rule of sharded workers, and fails while these leave the key without an owner.
+/// This is no lock: while a change spreads, two members can name different owners.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct OwnerArgs {

@@ -104,6 +104,7 @@ pub struct OwnInstance {
     pub changes: OperatorChanges,
     /// What its checks have found.
     pub health: InstanceHealth,
+    pub(super) worker_notice: Option<Arc<str>>,
     pub(super) has_started: bool,
     /// The record that the node has taken last.
     pub(super) at_node: Option<Arc<Instance>>,
@@ -121,6 +122,7 @@ impl OwnInstance {
             is_withdrawn: false,
             changes: OperatorChanges::default(),
             health: InstanceHealth::default(),
+            worker_notice: None,
             has_started: false,
             at_node: None,
             is_held: false,

@@ -179,6 +179,14 @@ impl OwnInstances {
         }
     }
 
+    /// Sets the value of [`Instance::WORKER`], which is published if the record has room for it.
+    pub fn set_worker_notice(&mut self, id: &Key, notice: Option<Arc<str>>) {
+        if let Some(own) = self.table.get_mut(id).filter(|own| own.worker_notice != notice) {
+            own.worker_notice = notice;
+            self.publishing.touch(id);
+        }
+    }
+
     /// The operator's changes of an id, also if it has no instance now.
     pub fn changes_of(&self, id: &Key) -> Option<&OperatorChanges> {
         self.table.get(id).map(|own| &own.changes).or_else(|| self.unused_changes.get(id))

@@ -60,6 +60,10 @@ pub(super) fn published(own: &OwnInstance, member: &MemberCondition) -> Arc<Inst
     }
     note_changes(&mut record, own);
     add_marks(&mut record, own, member);
+    if let Some(notice) = &own.worker_notice {
+        let noted = record.clone().with_meta(Instance::WORKER, Arc::clone(notice));
+        replace_if_it_fits(&mut record, noted);
+    }
     if !own.health.is_stand_in {
         mark_stall(&mut record, member);
     }

@@ -122,6 +122,11 @@ impl Instance {
     #[doc(hidden)]
     pub const MACHINE: &'static str = "tidings-machine";
 
+    /// A metadata key with the rules by which a sharded worker owns keys. It lacks the prefix `tidings-`, because under
+    /// a policy, members refuse a record with such a key that they do not know.
+    #[doc(hidden)]
+    pub const WORKER: &'static str = "tidings.worker";
+
     /// A metadata key that marks an instance whose program stands still.
     #[doc(hidden)]
     pub const STALLED: &'static str = "tidings-stalled";

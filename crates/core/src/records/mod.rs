@@ -23,6 +23,7 @@ mod source_key;
 pub(crate) mod spare_copies;
 pub(crate) mod stored;
 pub mod table;
+mod weights;
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -38,6 +39,7 @@ pub use instance_status::InstanceStatus;
 pub use member_tags::{MemberTags, TagError};
 pub use origin::{Origin, SourceKind, SourceLink, SourceState, Statement};
 pub use stored::PackedInstance;
+pub use weights::{WeightScale, rounded_weight};
 
 use crate::membership::{Generation, NodeId};
 

@@ -58,6 +58,7 @@ pub(crate) struct PackedHealth {
     has_only_lost_its_lease: bool,
     is_shared: bool,
     has_weight: bool,
+    has_fraction: bool,
     is_substitute: bool,
     is_on_loopback: bool,
 }
@@ -79,6 +80,7 @@ impl PackedHealth {
             has_only_lost_its_lease: instance.has_only_lost_its_lease(),
             is_shared: IdSpace::of(instance).is_some(),
             has_weight: instance.weight > 0,
+            has_fraction: instance.meta.contains_key(Instance::FRACTIONAL_WEIGHT),
             is_substitute: instance.is_substitute(),
             is_on_loopback: instance.address.host.is_loopback(),
         }
@@ -351,6 +353,11 @@ impl PackedInstance {
     /// Whether the address is a loopback address.
     pub fn is_on_loopback(&self) -> bool {
         self.0.health().is_some_and(|health| health.is_on_loopback)
+    }
+
+    /// Whether a client has stated a fraction as the weight.
+    pub(crate) fn has_fraction(&self) -> bool {
+        self.0.health().is_some_and(|health| health.has_fraction)
     }
 
     pub(crate) fn is_substitute(&self) -> bool {

@@ -54,6 +54,8 @@ struct ServicePart {
     kept: Option<KeepReason>,
     /// The number of instances on a loopback address.
     loopback_len: usize,
+    /// The number of instances whose weight may be a fraction.
+    fractions_len: usize,
     /// Whether an instance has changed since the last publication.
     has_changed: bool,
     /// The snapshot of this part that readers see; `None` if they need a new one.
@@ -70,6 +72,8 @@ impl ServicePart {
         self.has_changed = true;
         let on_loopback = |one: &Option<PackedEntry>| one.iter().filter(|one| one.instance.is_on_loopback()).count();
         self.loopback_len = self.loopback_len + on_loopback(&offered) - on_loopback(&before);
+        let fractions = |one: &Option<PackedEntry>| one.iter().filter(|one| one.instance.has_fraction()).count();
+        self.fractions_len = self.fractions_len + fractions(&offered) - fractions(&before);
         let was_healthy = before.as_ref().is_some_and(PackedEntry::is_healthy);
         let is_silent = offered.as_ref().is_some_and(PackedEntry::is_last_known_good);
         self.self_preservation.note_change(now, place.clone(), was_healthy, is_silent);
@@ -109,7 +113,8 @@ impl ServicePart {
     fn snapshot(&mut self, name: &Arc<str>, revision: u64) -> Arc<Service> {
         Arc::clone(self.snapshot.get_or_insert_with(|| {
             let part = Service::part(Arc::clone(name), self.scope.clone(), self.packed.clone(), self.kept, revision);
-            Arc::new(part.with_loopback(self.loopback_len > 0).with_unpacked(self.unpacked.as_deref().cloned()))
+            let part = part.with_loopback(self.loopback_len > 0).with_fractions(self.fractions_len > 0);
+            Arc::new(part.with_unpacked(self.unpacked.as_deref().cloned()))
         }))
     }
 }

@@ -121,7 +121,8 @@ impl Service {
             one.set_kept(self.kept().is_some());
             packed.put(one);
         }
-        Arc::new(Self::part(name, self.scope().clone(), packed, self.kept(), self.revision()).with_loopback(true))
+        let part = Self::part(name, self.scope().clone(), packed, self.kept(), self.revision());
+        Arc::new(part.with_loopback(true).with_fractions(self.whole_weights().is_some()))
     }
 }
 

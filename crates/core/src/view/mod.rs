@@ -23,6 +23,7 @@ mod snapshot;
 pub mod sorted;
 mod stand_in;
 mod status;
+mod whole_weights;
 mod writer;
 
 pub use directory::{ServiceSlot, SlotListener};

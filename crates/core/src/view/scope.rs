@@ -61,6 +61,14 @@ impl Wanted {
         }
     }
 
+    fn text(&self) -> &str {
+        match self {
+            Self::Unnamed => "",
+            Self::Name(name) => name,
+            Self::Any => LookupScope::ANY,
+        }
+    }
+
     fn of_instance(name: Option<&str>) -> Self {
         name.map_or(Self::Unnamed, |name| Self::Name(name.into()))
     }
@@ -147,6 +155,12 @@ impl LookupScope {
     /// The namespace and the group. Snapshots do not know their region, so they are compared by these.
     pub(crate) const fn names(&self) -> ScopeNames<'_> {
         ScopeNames(&self.namespace, &self.group)
+    }
+
+    /// The arguments of [`namespace`](Self::namespace) and [`group`](Self::group) that give this scope.
+    #[doc(hidden)]
+    pub fn namespace_and_group(&self) -> (&str, &str) {
+        (self.namespace.text(), self.group.text())
     }
 
     /// Selects this group.

@@ -178,10 +178,15 @@ pub struct Service {
     revision: u64,
     has_loopback: bool,
     seen_from_outside: OnceLock<Box<SeenFromOutside>>,
+    /// `None` unless a weight may be a fraction.
+    whole_weights: Option<Box<WholeWeights>>,
     /// The same instances, grouped by the namespace and the group that they name, and sorted by these. Empty if all
     /// instances name the same ones, which is the usual case.
     parts: Vec<Arc<Self>>,
 }
+
+/// The result of [`Service::with_whole_weights`], if that is another snapshot.
+type WholeWeights = OnceLock<Option<Arc<Service>>>;
 
 #[derive(Default, Debug)]
 struct UnpackedLists {
@@ -224,6 +229,14 @@ impl Service {
         self.has_loopback
     }
 
+    pub(super) fn with_fractions(self, has_fractions: bool) -> Self {
+        Self { whole_weights: has_fractions.then(Box::default), ..self }
+    }
+
+    pub(super) fn whole_weights(&self) -> Option<&WholeWeights> {
+        self.whole_weights.as_deref()
+    }
+
     pub(super) const fn seen_from_outside(&self) -> &OnceLock<Box<SeenFromOutside>> {
         &self.seen_from_outside
     }
@@ -239,6 +252,7 @@ impl Service {
             revision: 0,
             has_loopback: parts.iter().any(|part| part.has_loopback),
             seen_from_outside: OnceLock::new(),
+            whole_weights: parts.iter().any(|part| part.whole_weights.is_some()).then(Box::default),
             parts,
         }
     }

@@ -131,7 +131,7 @@ impl EurekaListing {
     /// Takes over what has changed in the view since the last request.
     pub(super) fn follow(&mut self, changes: &Changes, reader: &ViewReader, caller: CallerMachine) {
         let services = changes.since(&mut self.cursor).snapshots(reader, self.by_service.keys());
-        let services: Vec<_> = services.iter().map(|service| service.seen_from(caller)).collect();
+        let services: Vec<_> = services.iter().map(|service| service.seen_from(caller).with_whole_weights()).collect();
         self.update(&services, Instant::now());
     }
 

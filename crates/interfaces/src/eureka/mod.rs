@@ -93,7 +93,7 @@ impl EurekaApi {
 
     /// The services as the listings of this task's client have them.
     fn for_client(&self, services: &[Arc<Service>]) -> Vec<Arc<Service>> {
-        services.iter().map(|service| service.seen_from(self.listings().0)).collect()
+        services.iter().map(|service| service.seen_from(self.listings().0).with_whole_weights()).collect()
     }
 
     /// Calls `read` with the current listing of each region that a request asks for, and with the request's scope.

@@ -4,12 +4,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::name::NacosName;
-use tidings_agent_runtime::catalog::metadata::{NACOS, NACOS_WEIGHT, id_for, set_metadata};
+use tidings_agent_runtime::catalog::metadata::{NACOS, id_for, set_metadata};
 use tidings_agent_runtime::formats::json_body::as_text;
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_agent_runtime::services::session::{SessionId, SessionTerms};
 use tidings_core::ledger::{IdSpace, SharedId};
-use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, limits};
+use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, limits, rounded_weight};
 
 pub(super) const DEFAULT_CLUSTER: &str = "DEFAULT";
 pub(super) const DISABLED: &str = "disabled in Nacos";
@@ -75,7 +75,7 @@ impl NacosInstance {
             instance.weight = whole_weight(self.weight)?;
         }
         if self.weight.fract() != 0.0 {
-            instance.meta.insert(NACOS_WEIGHT.into(), self.weight.to_string().into());
+            instance.meta.insert(Instance::FRACTIONAL_WEIGHT.into(), self.weight.to_string().into());
         }
         let details = NacosDetails {
             cluster: self.cluster().to_owned(),
@@ -157,18 +157,10 @@ pub(super) fn stated_status(instance: &Instance) -> InstanceStatus {
     NacosDetails::of(instance).map(|details| details.status()).unwrap_or_default()
 }
 
-/// The weight for other interfaces. Only 0 becomes 0, because that gets no calls.
+/// The weight for the record.
 pub(super) fn whole_weight(weight: f64) -> Result<u32, ErrorResponse> {
-    if !(0.0..=f64::from(limits::WEIGHT_MAX)).contains(&weight) {
-        return Err(ErrorResponse::bad_request(format!("weight must be 0 to {}, not {weight}", limits::WEIGHT_MAX)));
-    }
-    Ok((weight.round() as u32).max((weight > 0.0).into()))
-}
-
-/// The weight for clients of Nacos: the fraction that was stated, unless an operator has set another weight since.
-pub fn exact_weight(instance: &Instance) -> f64 {
-    let stated = instance.meta.get(NACOS_WEIGHT).and_then(|text| text.parse().ok());
-    stated.filter(|stated| whole_weight(*stated).ok() == Some(instance.weight)).unwrap_or(instance.weight.into())
+    let out_of_range = || format!("weight must be 0 to {}, not {weight}", limits::WEIGHT_MAX);
+    rounded_weight(weight).ok_or_else(|| ErrorResponse::bad_request(out_of_range()))
 }
 
 #[cfg(test)]
@@ -189,7 +181,7 @@ mod tests {
             let stated = json!({ "ip": ip, "port": 1, "weight": weight, "metadata": { key: "v" } });
             let stated: NacosInstance = serde_json::from_value(stated).unwrap();
             if let Ok(instance) = stated.to_instance(&service) {
-                prop_assert_eq!((exact_weight(&instance), instance.weight == 0), (weight, weight == 0.0));
+                prop_assert_eq!((instance.exact_weight(), instance.weight == 0), (weight, weight == 0.0));
                 prop_assert!(NacosName::new("", "", &service).unwrap().takes(&instance));
                 prop_assert_eq!(stated_status(&instance), InstanceStatus::Passing);
             }

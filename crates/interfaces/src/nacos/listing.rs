@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::instance::{DEFAULT_CLUSTER, NacosDetails, exact_weight};
+use super::instance::{DEFAULT_CLUSTER, NacosDetails};
 use super::name::{NacosName, parse_group, parse_namespace};
 use super::ref_time::{RefClock, RefTime};
 use crate::state::HttpState;
@@ -82,7 +82,7 @@ impl NacosHost {
             instance_id: format!("{ip}#{port}#{cluster}#{service_name}"),
             ip,
             port,
-            weight: exact_weight(instance),
+            weight: instance.exact_weight(),
             healthy: listed.gets_calls,
             enabled: listed.gets_calls || is_only_unhealthy(listed),
             ephemeral: details.as_ref().is_none_or(|details| details.lease.is_some()),

@@ -11,7 +11,7 @@ use super::instance::{DEFAULT_CLUSTER, DISABLED, NacosDetails, NacosInstance, wh
 use super::name::NacosName;
 use tidings::internal::operator::InstanceEdit;
 use tidings_agent_runtime::catalog::listing::{ListedInstance, listed};
-use tidings_agent_runtime::catalog::metadata::{NACOS_WEIGHT, WEIGHT, operator_weight};
+use tidings_agent_runtime::catalog::metadata::{WEIGHT, operator_weight};
 use tidings_agent_runtime::checks::{Check, Level};
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_agent_runtime::http::grpc::limited;
@@ -202,8 +202,8 @@ fn changes(
     let mut changes = Vec::new();
     if let Some(weight) = update.weight {
         changes.push(FieldChange::WeightField(whole_weight(weight)?).into());
-        if weight.fract() != 0.0 || instance.meta.contains_key(NACOS_WEIGHT) {
-            edit.meta.push((NACOS_WEIGHT.into(), weight.to_string().into()));
+        if weight.fract() != 0.0 || instance.meta.contains_key(Instance::FRACTIONAL_WEIGHT) {
+            edit.meta.push((Instance::FRACTIONAL_WEIGHT.into(), weight.to_string().into()));
         }
     }
     if let Some(enabled) = update.enabled {

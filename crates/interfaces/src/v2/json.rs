@@ -96,6 +96,7 @@ pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> Ins
         unhealthy_reason: unhealthy_reason(offered),
         kept: offered.is_kept(),
         gets_calls: Some(listed.gets_calls),
+        scaled_weight: offered.instance.unscaled_weight().map(|_| offered.instance.weight),
         entry_zone: is_entry(&offered.instance).then(|| tidings::select::zone_of(offered).to_owned()),
         origin: offered.instance.origin.clone(),
         record: record(&offered.instance),

@@ -9,7 +9,8 @@ use super::V2Api;
 use super::json::{self, ok};
 use super::query::V2Query;
 use super::types::KeyOwnerJson;
-use tidings::select::shard::owner_of;
+use tidings::internal::KeyOwners;
+use tidings::select::{InstanceRef, PickError, Selector};
 use tidings_agent_runtime::catalog::caller::for_caller;
 use tidings_agent_runtime::catalog::listing::listed;
 use tidings_agent_runtime::http::error_response::{ErrorResponse, check_service};
@@ -26,14 +27,21 @@ pub(super) async fn owner(
         true => api.http.cannot_tell(),
         false => ErrorResponse::not_found(format!("{name:?} has no healthy instance, so no key has an owner")),
     };
-    let service = api.http.within(&query.scope).service(&name).map(for_caller).ok_or_else(nobody)?;
-    let owner = owner_of(&service, key.as_bytes()).ok_or_else(nobody)?;
-    let owner =
-        listed(&service).find(|one| one.member.peer.id == owner.member.peer.id && one.instance.id == owner.instance.id);
+    // The workers' selector may name other namespaces and groups than the request.
+    let service = api.http.within(&query.scope.whole_region()).service(&name).ok_or_else(nobody)?;
+    let (namespace, group) = query.scope.namespace_and_group();
+    let owners = KeyOwners::of(&service, &Selector::new().namespace(namespace).group(group));
+    let owner = InstanceRef::of(owners.owner_of(key.as_bytes()).map_err(no_owner)?.ok_or_else(nobody)?);
+    let service = for_caller(service);
+    let owner = listed(&service).find(|one| InstanceRef::of(one) == owner && one.is_healthy());
     Ok(ok(&KeyOwnerJson {
         stale: api.http.why_outdated().is_some(),
         service: Arc::clone(service.name()),
         key: key.to_owned(),
         owner: json::instance_json(&api.http, owner.ok_or_else(nobody)?),
     }))
+}
+
+fn no_owner(why: PickError) -> ErrorResponse {
+    ErrorResponse::not_found(why.to_string()).with_code("no_owner")
 }

@@ -36,6 +36,7 @@ use tidings_agent_runtime::http::query::QueryString;
 use tidings_agent_runtime::verdicts::calls::called_len;
 use tidings_agent_runtime::verdicts::calls::failover_region;
 use tidings_core::membership::MemberState;
+use tidings_core::records::Instance;
 use tidings_core::records::Key;
 use tidings_core::records::limits::NAME_BYTES_MAX;
 use tidings_core::view::scope::LookupRegion;
@@ -276,7 +277,7 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
 const UNHASHED_MEMBER_KEYS: &[&str] = &["evidence_ms", "is_self", "tags", "restarting", "ended", "identity"];
 
 /// The same for an instance.
-const UNHASHED_INSTANCE_KEYS: &[&str] = &["evidence_ms", "kept", "gets_calls", "origin", "entry_zone"];
+const UNHASHED_INSTANCE_KEYS: &[&str] = &["evidence_ms", "kept", "gets_calls", "origin", "entry_zone", "scaled_weight"];
 
 /// A fingerprint that is equal at members with the same view. Gives each instance to `show`, in an order that is the
 /// same at every member.
@@ -290,7 +291,7 @@ fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(In
             let listed = copy.listed();
             let shown = json::instance_json(http, listed);
             // Private metadata counts too.
-            let record = Arc::clone(&listed.instance);
+            let record = Instance::unscaled(&listed.instance);
             let whole = InstanceJson { record, ..shown.clone() }.as_on_its_machine();
             hash_without(&mut hasher, &whole, UNHASHED_INSTANCE_KEYS);
             show(shown);

@@ -145,8 +145,10 @@ fn reads() -> Vec<Operation> {
         Operation::new(Method::GET, "/v2/services/{service}/owner", key_owner::owner)
             .about("owner", "The instance that owns a key.")
             .details(
-                "Members in every language compute the same owner from the same healthy instances. Status 404 if the \
-                 service has none, or 500 if the agent has reached no other member and cannot tell.",
+                "Members in every language compute the same owner from the same healthy instances, by the rules that \
+                 the workers publish. Status 404 if the service has none, and with the code `no_owner` while the key \
+                 waits for a silent worker or the workers have no majority. Status 500 if the agent has reached no \
+                 other member and cannot tell.",
             )
             .with(&[SERVICE, OWNED_KEY, NAMESPACE, GROUP])
             .answers::<KeyOwnerJson>()

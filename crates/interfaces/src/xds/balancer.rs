@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use prost::Message;
+use tidings_core::records::Instance;
 
 use super::messages::{
     LeastRequestPolicy, LoadBalancingPolicy, OfferedPolicy, OutlierDetection, TypedExtensionConfig, WrrLocality,
@@ -58,10 +59,14 @@ impl XdsBalancer {
         matches!(self, Self::GrpcRoundRobin | Self::GrpcLeastRequest)
     }
 
-    /// The name of an instance's locality. gRPC follows weights only between localities, and compares open calls only
-    /// within one. So for both to work, a locality is all instances with the same weight.
+    /// The name of an instance's locality. gRPC follows weights only between localities, so each has one weight. It
+    /// compares open calls only within a locality, so for least request, zones are not told apart.
     pub(super) fn locality(self, zone: &str, weight: u32) -> Cow<'_, str> {
-        if self == Self::GrpcLeastRequest { format!("weight-{weight}").into() } else { zone.into() }
+        match self {
+            Self::GrpcLeastRequest => format!("weight-{weight}").into(),
+            Self::GrpcRoundRobin if weight != Instance::WEIGHT_DEFAULT => format!("{zone}/weight-{weight}").into(),
+            _ => zone.into(),
+        }
     }
 
     /// A gRPC client would reject the whole cluster for a value that it does not support.

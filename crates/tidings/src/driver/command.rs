@@ -39,6 +39,8 @@ pub(crate) enum DriverCommand {
     /// Keep the instance although its registration guard is gone, until the member leaves or the instance is registered
     /// again.
     Keep { serial: u64, key: Key },
+    /// Publish the notice of a sharded worker in the instance, or no longer.
+    NoteWorker { key: Key, notice: Option<Arc<str>> },
     /// Run a health check of the instance, if it still belongs to the registration `serial`.
     SetCheck { serial: u64, runner: CheckRunner },
     /// A run of the check with the serial `check` has ended.

@@ -460,6 +460,7 @@ impl Driver {
                 self.instances.withdraw(serial, &key, done, &mut self.effects);
             }
             DriverCommand::Keep { serial, key } => self.instances.keep(serial, &key),
+            DriverCommand::NoteWorker { key, notice } => self.instances.note_worker(&key, notice, &mut self.effects),
             DriverCommand::SetCheck { serial, runner } => self.instances.set_check(serial, runner),
             DriverCommand::Checked { key, check, outcome } => {
                 self.instances.note_check(&key, check, &outcome, &mut self.effects);

@@ -117,6 +117,11 @@ impl ProgramInstances {
         self.with_own(|own| own.give_up_claim(id, serial));
     }
 
+    pub(super) fn note_worker(&self, id: &Key, notice: Option<Arc<str>>, effects: &mut EffectRunner) {
+        self.with_own(|own| own.set_worker_notice(id, notice));
+        effects.run_writes();
+    }
+
     /// See [`DriverCommand::Override`](super::DriverCommand::Override).
     pub(super) fn apply_override(
         &mut self,

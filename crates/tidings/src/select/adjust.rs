@@ -23,8 +23,9 @@ impl ServiceClient {
         self.adjusted(|picker| picker.with_balancer(Box::new(balancer)))
     }
 
-    /// Prefers instances in the zone of this member (`TIDINGS_ZONE`). Other zones get the calls that it cannot take, as
-    /// with [`Selector::near`]. Calls with a key ignore this preference. If the member has no zone, it logs a warning.
+    /// Prefers instances in the zone of this member (`TIDINGS_ZONE`). Other zones get the calls that it cannot take
+    /// or that keep failing there, as with [`Selector::near`].
+    /// Calls with a key ignore this preference. If the member has no zone, it logs a warning.
     ///
     /// ```
     /// # #[tokio::main(flavor = "current_thread")]

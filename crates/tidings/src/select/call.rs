@@ -32,6 +32,7 @@ use super::hash::key_hash;
 #[derive(Clone, Default, Debug)]
 pub struct Call {
     key: Option<u64>,
+    needs_owner: bool,
     to: Option<u64>,
     is_idempotent: bool,
     within: Option<Duration>,
@@ -48,8 +49,9 @@ impl Call {
         Self::default()
     }
 
-    /// A call with a key. It goes to the instance that owns the key in [`Shards`](super::shard::Shards), whatever the
-    /// caller's zone or subset. If that instance is ejected or the call has tried it, the key's next owner gets it.
+    /// A call with a key. It prefers the instance that owns the key in [`Shards`](super::shard::Shards), whatever the
+    /// caller's zone or subset. If that instance is silent, fails for many keys, or the call has tried it, the key's
+    /// next owner gets it. That suits a cache; for workers, see [`to_owner`](Self::to_owner).
     ///
     /// A balancer that the program has set decides instead, within [near zones](super::Selector::near) and the subset.
     /// If that balancer does not choose by key, the picker logs a warning.
@@ -57,8 +59,18 @@ impl Call {
         Self { key: Some(key_hash(key)), ..Self::default() }
     }
 
-    /// Prefers the instance with this [token](super::InstanceRef::token). If that instance cannot take the call, the
-    /// balancer chooses. This makes sessions sticky: give the token of the [pick](super::Pick::token) to the client,
+    /// A call that only the owner of the key may get: the worker to which [`KeyWatch`](super::shard::KeyWatch) gives
+    /// it. Failures, the balancer and preferences change nothing.
+    ///
+    /// The call fails while the key waits for a silent worker, and while the workers have no majority. With a deadline
+    /// it waits for an owner first.
+    pub fn to_owner(key: &[u8]) -> Self {
+        Self { needs_owner: true, ..Self::by_key(key) }
+    }
+
+    /// Prefers the instance with this [token](super::InstanceRef::token). If that instance cannot take the call, or
+    /// [keeps failing](super::Picker#preferences), the balancer chooses.
+    /// This makes sessions sticky: give the token of the [pick](super::Pick::token) to the client,
     /// and pass it here when the client calls again. The instance must be one of the picker's
     /// [candidates](super::Picker::candidates), so a preference for zones comes first.
     #[must_use]
@@ -98,6 +110,10 @@ impl Call {
     /// The token of the instance that should get the call.
     pub(super) fn preferred(&self) -> Option<u64> {
         self.to
+    }
+
+    pub(super) const fn needs_owner(&self) -> bool {
+        self.needs_owner
     }
 
     pub(super) fn deadline(&self) -> Option<Duration> {
@@ -140,5 +156,12 @@ impl Call {
 }
 
 /// A call without a key or any other option.
-pub(super) static ANY_CALL: Call =
-    Call { key: None, to: None, is_idempotent: false, within: None, tried: [0; Call::TRIES_MAX], tries: 0 };
+pub(super) static ANY_CALL: Call = Call {
+    key: None,
+    needs_owner: false,
+    to: None,
+    is_idempotent: false,
+    within: None,
+    tried: [0; Call::TRIES_MAX],
+    tries: 0,
+};

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use super::eject::{Cause, Ejector};
+use super::failing::{FailedKeys, FailureScore};
 use super::hash::{decay, instance_hash, pair_hash};
 use super::selector::Selector;
 use tidings_core::membership::{Epoch, NodeId};
@@ -57,17 +58,25 @@ pub struct Candidate {
     pub(super) ejector: Arc<Ejector>,
     token: u64,
     hash: u64,
+    weight: u32,
     is_stale: bool,
     /// The port with the name that the selector asks for; `None` if it asks for none.
     port: Option<u16>,
     offered: ServiceInstance,
 }
 
+/// A candidate's weight, and the mean of those that it is balanced with.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ScaledWeight {
+    pub(super) own: u32,
+    pub(super) mean: f64,
+}
+
 impl Candidate {
     pub(super) fn new(
         offered: &ServiceInstance,
         vitals: &Arc<CallStats>,
-        share: f64,
+        weight: ScaledWeight,
         selector: &Selector,
         with: &Arc<Ejector>,
     ) -> Self {
@@ -78,7 +87,8 @@ impl Candidate {
             is_stale: !offered.is_healthy(),
             port: selector.named_port(offered),
             call_stats: Arc::clone(vitals),
-            load_per_call: share,
+            load_per_call: weight.mean / f64::from(weight.own.max(1)),
+            weight: weight.own,
             ejector: Arc::clone(with),
         }
     }
@@ -94,9 +104,20 @@ impl Candidate {
         Endpoint { host: host.clone(), port: self.port.unwrap_or(*port) }
     }
 
-    /// The instance's share of the calls, relative to the weights of the others. It is more than 0.
+    /// The instance's share of the calls, relative to the weights of the others. It is more than 0. If the service
+    /// has a fraction from Nacos, all its weights are scaled to whole numbers.
     pub fn weight(&self) -> u32 {
+        self.weight
+    }
+
+    /// The weight by which keys are assigned. It is never scaled, because all releases must agree on the owners.
+    pub(super) fn weight_for_keys(&self) -> u32 {
         self.offered.instance.weight
+    }
+
+    /// Whether calls that only prefer this instance should go to another one.
+    pub(super) fn is_failing(&self) -> bool {
+        self.ejector.is_failing(&self.call_stats)
     }
 
     /// Whether the instance is used although its member does not answer, because too few healthy instances are left.
@@ -177,6 +198,7 @@ pub(super) struct CallStats {
     calls: AtomicU64,
     /// Failures since the last success.
     pub(super) failures: AtomicU32,
+    pub(super) score: FailureScore,
     /// Moving mean of the latency in nanoseconds, as the bits of an `f64`. It rises to each peak at once, and falls
     /// slowly. 0 before the first measurement.
     latency: AtomicU64,
@@ -206,6 +228,9 @@ pub(super) struct CallStats {
     failed_at: AtomicU64,
     /// When a wait for the instance was last compared with the latency of the others; 0 if never.
     pub(super) wait_compared_at: AtomicU64,
+    /// From when on the instance counts as hung, if it still has not answered.
+    pub(super) hangs_at: AtomicU64,
+    pub(super) failed_keys: FailedKeys,
     /// When the instance became healthy, for slow start; 0 if it was healthy when the picker first saw the service.
     pub(super) healthy_since: AtomicU64,
     /// The instance's current weight in smooth weighted round robin, an `i64`.

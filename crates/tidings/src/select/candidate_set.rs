@@ -1,14 +1,17 @@
-//! The candidates from one snapshot of a service, and their balancers.
+//! The candidates from one snapshot of a service, in their tiers.
 
-use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-use super::balance::{Balancer, BalancerContext};
+use super::balance::Balancer;
 use super::call::Call;
 use super::candidate::Candidate;
+use super::eject::Ejector;
 use super::hash::scramble;
-use super::selector::{Locality, Selector};
+use super::selector::Selector;
+use super::shard::KeyOwners;
+use super::tier::Tier;
 use tidings_core::time::Time;
+use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, ServiceSlot, ViewReader};
 
 /// The instances that a picker chooses from. A set never changes. For each new snapshot of the service, the picker
@@ -16,49 +19,30 @@ use tidings_core::view::{Service, ServiceSlot, ViewReader};
 #[derive(Debug)]
 pub(super) struct CandidateSet {
     source: Option<ServiceSnapshot>,
-    candidates: Vec<Arc<Candidate>>,
-    balancer: Box<dyn Balancer>,
-    /// The zones that share the calls, if the near zones cannot take all of them. Empty if the near zones can take all
-    /// calls.
-    zones: Vec<ZoneShare>,
+    /// It is empty only if all tiers are.
+    first: Tier,
+    later: Vec<Tier>,
     /// When the slow start of the newest candidate ends.
     slow_start_end: Time,
-}
-
-/// The candidates of one zone, which together get a fixed part of the calls.
-#[derive(Debug)]
-struct ZoneShare {
-    range: Range<usize>,
-    balancer: Box<dyn Balancer>,
-    /// Upper end of the zone's part of the calls, 0 to 1. The part begins where that of the previous zone ends. The
-    /// zone gets the calls whose hash, scaled to 0 to 1, is in its part.
-    share_end: f64,
+    owners: OnceLock<Box<KeyOwners>>,
 }
 
 impl CandidateSet {
-    pub(super) fn empty(balancer: Box<dyn Balancer>) -> Self {
-        Self { source: None, candidates: Vec::new(), balancer, zones: Vec::new(), slow_start_end: Time::ZERO }
+    pub(super) fn empty(balancer: Box<dyn Balancer>, ejector: &Arc<Ejector>) -> Self {
+        let first = Tier { candidates: Vec::new(), balancer, ejector: Arc::clone(ejector), share: 1.0 };
+        Self { source: None, first, later: Vec::new(), slow_start_end: Time::ZERO, owners: OnceLock::new() }
     }
 
     /// The set that replaces this one when the service has no instance any more.
-    pub(super) fn next_empty(&self) -> Self {
-        Self::empty(self.balancer.for_candidates(&[]))
+    pub(super) fn next_empty(&self, ejector: &Arc<Ejector>) -> Self {
+        Self::empty(self.first.balancer.for_candidates(&[]), ejector)
     }
 
-    /// The set that replaces this one when `source` is the new snapshot. `candidates` begins with the instances of the
-    /// first locality, followed by those of the second, and so on.
-    pub(super) fn next(
-        &self,
-        source: ServiceSnapshot,
-        localities: &[Locality],
-        candidates: Vec<Arc<Candidate>>,
-        slow_start_end: Time,
-    ) -> Self {
-        let zones = self.zones_of(localities, &candidates);
-        // If there are zones, each zone has its own balancer. The balancer of the whole set then has no candidates, and
-        // only keeps the state that later balancers share.
-        let balancer = self.balancer.for_candidates(if zones.is_empty() { &candidates } else { &[] });
-        Self { source: Some(source), candidates, balancer, zones, slow_start_end }
+    /// The set that replaces this one when `source` is the new snapshot.
+    pub(super) fn next(&self, source: ServiceSnapshot, tiers: Vec<Tier>, slow_start_end: Time) -> Self {
+        let mut tiers = tiers.into_iter();
+        let first = tiers.next().unwrap_or_else(|| self.next_empty(&self.first.ejector).first);
+        Self { source: Some(source), first, later: tiers.collect(), slow_start_end, owners: OnceLock::new() }
     }
 
     /// The service as it was when the candidates were chosen; `None` if it had no instance.
@@ -66,16 +50,39 @@ impl CandidateSet {
         self.source.as_ref().map(|source| &*source.service)
     }
 
-    pub(super) fn candidates(&self) -> &[Arc<Candidate>] {
-        &self.candidates
+    pub(super) fn owners(&self, selector: &Selector) -> Option<&KeyOwners> {
+        let service = self.service()?;
+        Some(self.owners.get_or_init(|| Box::new(KeyOwners::of(service, selector))))
     }
 
-    pub(super) fn balancer(&self) -> &dyn Balancer {
-        &*self.balancer
+    pub(super) const fn is_empty(&self) -> bool {
+        self.first.candidates.is_empty()
+    }
+
+    pub(super) const fn first(&self) -> &Tier {
+        &self.first
+    }
+
+    pub(super) fn tiers(&self) -> impl Iterator<Item = &Tier> + Clone {
+        std::iter::once(&self.first).chain(&self.later)
+    }
+
+    pub(super) fn all_candidates(&self) -> impl Iterator<Item = &Arc<Candidate>> {
+        self.tiers().flat_map(|tier| &tier.candidates)
+    }
+
+    /// Whether some instances are preferred to others, which may be those of a region that has none yet.
+    pub(super) fn has_preference(&self) -> bool {
+        !self.later.is_empty() || self.source.as_ref().is_some_and(|source| source.published.is_some())
     }
 
     pub(super) fn is_newest(&self) -> bool {
         self.source.as_ref().is_some_and(ServiceSnapshot::is_newest)
+    }
+
+    /// Like [`is_newest`](Self::is_newest), for the other regions too. Only calls that yield need those.
+    pub(super) fn has_newest_regions(&self) -> bool {
+        self.is_newest() && self.source.as_ref().is_some_and(ServiceSnapshot::has_newest_regions)
     }
 
     /// Whether the slow start of a candidate is in progress.
@@ -83,52 +90,23 @@ impl CandidateSet {
         now < self.slow_start_end
     }
 
-    /// Chooses a candidate for the call. Returns its index.
-    pub(super) fn choose(&self, call: &Call, ask: &BalancerContext<'_>) -> Option<usize> {
-        if let Some(index) = self.preferred(call, ask) {
-            return Some(index);
-        }
-        if self.zones.is_empty() {
-            return self.balancer.choose(&self.candidates, ask);
-        }
-        self.choose_by_zone(call, ask)
+    /// The tier in which a call begins.
+    #[inline]
+    pub(super) fn preferred_tier(&self, call: &Call, random: u64) -> &Tier {
+        if self.first.share >= 1.0 { &self.first } else { self.tier_by_share(call, random) }
     }
 
-    /// The candidate that the call names with [`Call::to`], if it may get the call.
-    pub(super) fn preferred(&self, call: &Call, ask: &BalancerContext<'_>) -> Option<usize> {
-        let token = call.preferred()?;
-        self.candidates.iter().position(|candidate| candidate.token() == token && ask.allows(candidate))
-    }
-
-    /// The zones that share the calls. `candidates` begins with the instances of the first locality, followed by those
-    /// of the second, and so on. Empty if there is only one locality, which then gets all calls.
-    fn zones_of(&self, localities: &[Locality], candidates: &[Arc<Candidate>]) -> Vec<ZoneShare> {
-        if localities.len() < 2 {
-            return Vec::new();
-        }
-        let (mut start, mut below) = (0, 0.0);
-        let zone = |(index, locality): (usize, &Locality)| {
-            let range = start..start + locality.instances.len();
-            let before = self.zones.get(index).map_or(&self.balancer, |zone| &zone.balancer);
-            let balancer = before.for_candidates(&candidates[range.clone()]);
-            start = range.end;
-            below += locality.share;
-            ZoneShare { range, balancer, share_end: below }
+    /// Several zones share the calls if the near ones cannot take all. Calls with the same key go to the same zone.
+    fn tier_by_share(&self, call: &Call, random: u64) -> &Tier {
+        let sharing = || self.tiers().filter(|tier| tier.share > 0.0);
+        let has = |tier: &Tier, token| tier.candidates.iter().any(|candidate| candidate.token() == token);
+        let of_session = call.preferred().and_then(|token| sharing().find(|tier| has(tier, token)));
+        let mut left = (scramble(call.key_hash().unwrap_or(random)) >> 11) as f64 / (1_u64 << 53) as f64;
+        let is_drawn = |tier: &&Tier| {
+            left -= tier.share;
+            left < 0.0
         };
-        localities.iter().enumerate().map(zone).collect()
-    }
-
-    /// Chooses a candidate from the zone that the call's hash selects, or else from the nearest zone where a candidate
-    /// may get the call. Calls with the same key go to the same zone.
-    fn choose_by_zone(&self, call: &Call, ask: &BalancerContext<'_>) -> Option<usize> {
-        let hash = scramble(call.key_hash().unwrap_or_else(|| ask.draw()));
-        let at = (hash >> 11) as f64 / (1_u64 << 53) as f64;
-        let own = self.zones.iter().position(|zone| at < zone.share_end).unwrap_or(0);
-        let choose = |zone: &ZoneShare| {
-            let index = zone.balancer.choose(&self.candidates[zone.range.clone()], ask)?;
-            Some(zone.range.start + index)
-        };
-        choose(&self.zones[own]).or_else(|| self.zones.iter().find_map(choose))
+        of_session.or_else(|| sharing().find(is_drawn)).unwrap_or(&self.first)
     }
 }
 
@@ -138,9 +116,12 @@ pub(super) struct ServiceSnapshot {
     service: Arc<Service>,
     slot: Arc<ServiceSlot>,
     version: u64,
-    /// Set if the region that failover has chosen has nothing for the selector: the view, and its publication then. Any
-    /// later publication may have changed another region.
-    detour: Option<(ViewReader, u64)>,
+    /// Whether the region that failover has chosen has nothing for the selector.
+    is_detour: bool,
+    /// With failover: the view, and its publication then. Any later publication may have changed another region.
+    published: Option<(ViewReader, u64)>,
+    /// With failover: the service in each region, in the order of the failover.
+    regions: Vec<Arc<Service>>,
 }
 
 impl ServiceSnapshot {
@@ -148,28 +129,40 @@ impl ServiceSnapshot {
     pub(super) fn of(reader: &ViewReader, name: &str, selector: &Selector) -> Option<Self> {
         let published = reader.published();
         let chosen = Self::in_region_of(reader, name)?;
-        let has_instance = |one: &Self| !selector.select(&one.service).localities.is_empty();
-        let regions = reader.failover_regions();
-        if regions.is_empty() || has_instance(&chosen) {
+        if *reader.scope().lookup_region() != LookupRegion::Failover {
             return Some(chosen);
         }
-        let first = regions.iter().filter_map(|reader| Self::in_region_of(reader, name)).find(has_instance);
-        Some(Self { detour: Some((reader.clone(), published)), ..first.unwrap_or(chosen) })
+        let in_each: Vec<_> =
+            reader.failover_regions().iter().filter_map(|one| Self::in_region_of(one, name)).collect();
+        let regions = in_each.iter().map(|one| Arc::clone(&one.service)).collect();
+        let has_instance = |one: &Self| !selector.select(&one.service).localities.is_empty();
+        let is_detour = !has_instance(&chosen);
+        let used = in_each.into_iter().find(|one| is_detour && has_instance(one)).unwrap_or(chosen);
+        Some(Self { is_detour, published: Some((reader.clone(), published)), regions, ..used })
     }
 
     fn in_region_of(reader: &ViewReader, name: &str) -> Option<Self> {
         let slot = reader.slot(name)?;
         let version = slot.version();
         let service = Arc::clone(&slot.load());
-        (!service.all().is_empty()).then_some(Self { service, slot, version, detour: None })
+        let snapshot = Self { service, slot, version, is_detour: false, published: None, regions: Vec::new() };
+        (!snapshot.service.all().is_empty()).then_some(snapshot)
     }
 
     pub(super) fn service(&self) -> &Arc<Service> {
         &self.service
     }
 
+    /// The service in the region that is used, and then in each region of the failover. That repeats one of them.
+    pub(super) fn in_all_regions(&self) -> impl Iterator<Item = &Arc<Service>> {
+        std::iter::once(&self.service).chain(&self.regions)
+    }
+
     fn is_newest(&self) -> bool {
-        self.slot.version() == self.version
-            && self.detour.as_ref().is_none_or(|(reader, published)| reader.published() == *published)
+        self.slot.version() == self.version && (!self.is_detour || self.has_newest_regions())
+    }
+
+    fn has_newest_regions(&self) -> bool {
+        self.published.as_ref().is_none_or(|(reader, published)| reader.published() == *published)
     }
 }

@@ -129,14 +129,14 @@ impl Chain {
     /// # Errors
     /// The error of the first source, if no source has an instance. After [`PickError::Exhausted`], no further source
     /// is asked, because the call has tried all instances of one source, and the other sources most likely have the
-    /// same instances.
+    /// same instances. Nor is one asked for a key that has no [owner](Call::to_owner) in a source.
     pub fn pick_for(&self, call: &Call) -> Result<Pick, PickError> {
         let first = match self.sources[0].picker.pick_for(call) {
             Ok(pick) => {
                 self.record_source(0, None);
                 return Ok(pick);
             }
-            Err(error @ PickError::Exhausted { .. }) => return Err(error),
+            Err(error) if is_final(&error) => return Err(error),
             Err(error) => error,
         };
         let is_unready =
@@ -150,7 +150,7 @@ impl Chain {
                     self.record_source(index, Some(&first));
                     return Ok(pick);
                 }
-                Err(PickError::Exhausted { .. }) => break,
+                Err(error) if is_final(&error) => break,
                 Err(_) => {}
             }
         }
@@ -177,6 +177,11 @@ impl Chain {
             });
         }
     }
+}
+
+const fn is_final(error: &PickError) -> bool {
+    use PickError::{Exhausted, NoMajority, OwnerAway, OwnerExcluded};
+    matches!(error, Exhausted { .. } | OwnerAway { .. } | NoMajority { .. } | OwnerExcluded { .. })
 }
 
 impl InstancePicker for Chain {

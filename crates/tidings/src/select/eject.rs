@@ -15,7 +15,8 @@ use super::error::SettingError;
 use tidings_core::view::{ViewControl, ViewReader};
 
 use super::candidate::{CallStats, Candidate, LATENCY_DECAY_NANOS};
-use super::hang::{COMPARE_EVERY, Unanswered};
+use super::failing::ProbeTurns;
+use super::hang::{COMPARE_EVERY, CallWait};
 use super::outcome::Outcome;
 use tidings_core::time::Time;
 
@@ -34,7 +35,8 @@ pub struct Ejection {
     /// Number of failures in a row after which an instance is ejected; 0 disables this. Default 5.
     ///
     /// A pending or cancelled call counts as a failure if other instances answer ten times as fast as it has waited.
-    /// Calls that wait side by side count once, and at most two count in a second.
+    /// Calls that wait side by side count once, and at most two count in a second. The failures of one
+    /// [key](super::Call::by_key) count once, unless this many keys fail.
     pub failures: u32,
     /// How often success rates are compared. At the same time, one earlier ejection is forgiven to each instance that
     /// has worked for an interval, so its next ejection is shorter. Default 10 s.
@@ -263,7 +265,7 @@ pub(super) enum Admission {
     Rejected,
 }
 
-/// Ejects candidates of one picker, and lets them come back.
+/// Ejects candidates of one [tier](super::tier::Tier), and lets them come back.
 // The fields that every call reads come first, so that they share one cache line.
 #[derive(Debug)]
 #[repr(C)]
@@ -278,6 +280,7 @@ pub(super) struct Ejector {
     /// The call statistics of each candidate. The lock is held while an instance is ejected or comes back, which is
     /// rare. Other calls do not take it.
     watched: Mutex<Vec<Arc<CallStats>>>,
+    probe_turns: ProbeTurns,
     counters: EjectionCounters,
 }
 
@@ -322,6 +325,7 @@ impl Ejector {
             ejected: AtomicU32::new(0),
             candidates: AtomicU32::new(0),
             next_sweep: AtomicU64::new(0),
+            probe_turns: ProbeTurns::default(),
             counters: EjectionCounters::default(),
         }
     }
@@ -412,42 +416,67 @@ impl Ejector {
         Admission::Probe
     }
 
-    /// Records how a call ended that began at `started`.
-    pub(super) fn record_outcome(&self, candidate: &Candidate, outcome: Outcome, started: Time, now: Time) {
+    pub(super) fn is_failing(&self, vitals: &CallStats) -> bool {
+        vitals.score.is_failing(&self.settings) || vitals.is_ejected()
+    }
+
+    /// Whether this call is one of the few that go to a failing instance although another one works.
+    pub(super) fn take_probe_turn(&self, now: Time) -> bool {
+        self.probe_turns.take(now, &self.settings)
+    }
+
+    /// Records how a call ended.
+    pub(super) fn record_outcome(&self, candidate: &Candidate, outcome: Outcome, wait: CallWait) {
         const SUCCESS: u64 = 1 << 32 | 1;
         let vitals = &candidate.call_stats;
-        let nanos = now.since(started).as_nanos() as f64;
         vitals.stop_timing();
-        if outcome == Outcome::Succeeded {
-            vitals.record_latency(nanos, now, LATENCY_DECAY_NANOS);
-            vitals.interval_counts.fetch_add(SUCCESS, Relaxed);
-            if vitals.failures.load(Relaxed) != 0 {
-                vitals.failures.store(0, Relaxed);
-            }
-            if vitals.is_ejected() && started.as_nanos() >= vitals.ejected_at.load(Relaxed) {
-                self.readmit(vitals);
-            }
-            return;
+        if outcome != Outcome::Succeeded {
+            return self.record_failure(candidate, outcome, wait);
         }
-        self.record_failure(candidate, outcome, nanos, started, now);
+        vitals.record_latency(wait.nanos(), wait.now, LATENCY_DECAY_NANOS);
+        vitals.interval_counts.fetch_add(SUCCESS, Relaxed);
+        if vitals.failures.load(Relaxed) != 0 || !vitals.score.is_clean() || vitals.is_ejected() {
+            self.record_recovery(vitals, wait.started);
+        }
     }
 
     #[cold]
-    fn record_failure(&self, candidate: &Candidate, outcome: Outcome, nanos: f64, started: Time, now: Time) {
+    fn record_recovery(&self, vitals: &CallStats, started: Time) {
+        if self.is_failing(vitals) {
+            self.probe_turns.open();
+        }
+        vitals.failures.store(0, Relaxed);
+        vitals.score.note_success();
+        if vitals.is_ejected() && started.as_nanos() >= vitals.ejected_at.load(Relaxed) {
+            self.readmit(vitals);
+        }
+    }
+
+    #[cold]
+    fn record_failure(&self, candidate: &Candidate, outcome: Outcome, wait: CallWait) {
         let vitals = &candidate.call_stats;
         // A failure changes the latency only if it was slower than usual. Otherwise an instance that fails quickly
         // would look fast and attract calls. Before the first success the usual latency is unknown, so failures do not
         // change it.
-        if vitals.latency() > 0.0 && nanos > vitals.latency() && !outcome.did_nothing() {
-            vitals.record_latency(nanos, now, LATENCY_DECAY_NANOS);
+        if vitals.latency() > 0.0 && wait.nanos() > vitals.latency() && !outcome.did_nothing() {
+            vitals.record_latency(wait.nanos(), wait.now, LATENCY_DECAY_NANOS);
         }
-        vitals.interval_counts.fetch_add(1, Relaxed);
+        // No key can cause a refused connection.
+        let key = wait.key.filter(|_| outcome != Outcome::Refused);
+        if !vitals.failed_keys.is_news(key, &self.settings) {
+            return;
+        }
+        // Beside instances without any failure, a single one would be a low success rate.
+        if key.is_none() || vitals.failed_keys.are_many(&self.settings) {
+            vitals.interval_counts.fetch_add(1, Relaxed);
+        }
+        vitals.score.note_failure(&self.settings);
         if outcome == Outcome::Refused {
-            vitals.record_failure(now);
+            vitals.record_failure(wait.now);
             ViewControl(&self.view).doubt(candidate.offered().member.peer.id);
-            self.eject(vitals, Cause::Refused, started, now);
+            self.eject(vitals, Cause::Refused, wait.started, wait.now);
         } else {
-            self.count_failure(vitals, started, now);
+            self.count_failure(vitals, wait.started, wait.now);
         }
     }
 
@@ -461,26 +490,30 @@ impl Ejector {
     }
 
     /// Times the call that begins `now`, unless a recent call to the instance is being timed.
-    pub(super) fn time_call(&self, vitals: &CallStats, candidates: &[Arc<Candidate>], now: Time) {
+    pub(super) fn time_call(&self, vitals: &CallStats, key: Option<u64>, now: Time) {
         match vitals.waiting_since() {
             None => vitals.start_timing(now),
             Some(started) if now < started + COMPARE_EVERY => {}
-            Some(started) => self.record_pending_wait(vitals, candidates, Unanswered { started, now }),
+            // The key of the waiting call is not kept. Any other key than a bad one gets an answer, and ends the wait.
+            Some(started) => self.record_pending_wait(vitals, CallWait { started, now, key }),
         }
     }
 
     #[cold]
-    fn record_pending_wait(&self, vitals: &CallStats, candidates: &[Arc<Candidate>], wait: Unanswered) {
+    fn record_pending_wait(&self, vitals: &CallStats, wait: CallWait) {
+        self.judge_wait(vitals, wait);
         vitals.record_wait(wait.started, wait.now);
         vitals.start_timing(wait.now);
-        if wait.take_turn(vitals) && wait.shows_hang(vitals, candidates.iter().map(|other| &*other.call_stats)) {
-            self.count_failure(vitals, wait.started, wait.now);
-        }
     }
 
-    /// Counts a cancelled call as a failure if its wait shows that the instance hangs.
-    pub(super) fn judge_cancelled(&self, vitals: &CallStats, wait: Unanswered) {
-        let is_hung = wait.take_turn(vitals) && wait.shows_hang(vitals, self.watched().iter().map(|other| &**other));
+    /// Counts a pending or cancelled call as a failure if its wait shows that the instance hangs. Call this before the
+    /// wait is recorded as latency.
+    pub(super) fn judge_wait(&self, vitals: &CallStats, wait: CallWait) {
+        if !wait.take_turn(vitals) || !vitals.failed_keys.is_news(wait.key, &self.settings) {
+            return;
+        }
+        vitals.score.note_wait(wait, vitals.latency(), &vitals.hangs_at, &self.settings);
+        let is_hung = wait.shows_hang(vitals, self.watched().iter().map(|other| &**other));
         if is_hung {
             self.count_failure(vitals, wait.started, wait.now);
         }
@@ -607,6 +640,9 @@ impl Ejector {
             let (succeeded, all) = (tally >> 32, tally & u64::from(u32::MAX));
             if vitals.is_ejected() {
                 continue;
+            }
+            if vitals.failures.load(Relaxed) == 0 && vitals.score.is_clean() {
+                vitals.failed_keys.clear();
             }
             if vitals.recent_ejections.load(Relaxed) > 0 && vitals.ejected_at.load(Relaxed) < forgiven_before {
                 vitals.recent_ejections.fetch_sub(1, Relaxed);

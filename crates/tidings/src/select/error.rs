@@ -33,6 +33,30 @@ pub enum PickError {
         /// How many candidates there were.
         candidates: usize,
     },
+    /// The worker that owns the key is silent, and the other workers have not taken its keys yet.
+    #[error(
+        "the key has no owner in {name:?} now: its worker is silent, and the others wait for it during their grace"
+    )]
+    OwnerAway {
+        /// The service's name.
+        name: String,
+    },
+    /// The workers own keys only with a majority, and have none.
+    #[error("the key has no owner in {name:?} now: more than half of its {workers} workers must reach each other")]
+    NoMajority {
+        /// The service's name.
+        name: String,
+        /// How many workers there should be.
+        workers: usize,
+    },
+    /// The caller's selector rejects the owner of the key, or that is on the loopback address of another machine.
+    #[error("the owner of the key in {name:?} is at {member}, but the selector rejects it, or it is on loopback there")]
+    OwnerExcluded {
+        /// The service's name.
+        name: String,
+        /// The name of the owner's member.
+        member: String,
+    },
     /// The member has not joined yet, and knows no instance to call so far.
     #[error("the view is not ready: the member has not joined yet, or does not know the region")]
     NotReady,

@@ -18,12 +18,18 @@ pub(super) const MUCH_FASTER: f64 = 10.0;
 
 /// The time that one call has waited for an answer.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Unanswered {
+pub(super) struct CallWait {
     pub(super) started: Time,
     pub(super) now: Time,
+    /// The hash of the call's key.
+    pub(super) key: Option<u64>,
 }
 
-impl Unanswered {
+impl CallWait {
+    pub(super) fn nanos(self) -> f64 {
+        self.now.since(self.started).as_nanos() as f64
+    }
+
     /// Whether this wait is new evidence about the instance, and if so, notes that it was used. Calls that waited side
     /// by side count once, because one pause delays them all.
     pub(super) fn take_turn(self, instance: &CallStats) -> bool {
@@ -36,7 +42,7 @@ impl Unanswered {
     /// Whether other instances answered much faster during this wait, and are at least as many as those that are slow
     /// too. Idle instances count for neither side.
     pub(super) fn shows_hang<'a>(self, instance: &CallStats, all: impl Iterator<Item = &'a CallStats>) -> bool {
-        let fast_below = self.now.since(self.started).as_nanos() as f64 / MUCH_FASTER;
+        let fast_below = self.nanos() / MUCH_FASTER;
         let (mut fast, mut slow) = (0_usize, 0_usize);
         for other in all.filter(|other| !std::ptr::eq(*other, instance) && !other.is_ejected()) {
             let latency = other.latency_at(self.now, LATENCY_DECAY_NANOS);

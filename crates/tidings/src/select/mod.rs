@@ -6,6 +6,7 @@
 //! - A [`Picker`] follows one service. It returns a [`Pick`] for each call, chosen by one of the [`balance`]rs.
 //! - The caller reports the [`Outcome`] of the call to the pick. Instances that fail or hang are
 //!   [ejected](Ejection) for a while, but only in this process.
+//! - A preference, as for a zone, yields while the preferred instances [keep failing](Picker#preferences).
 //! - [`failover`] decides when a call is tried at another instance.
 //! - A [`ServiceClient`] does all of this: `registry.service("payments").call(..)`.
 //! - [`shard`] divides keys among instances, without a leader.
@@ -30,6 +31,7 @@ mod eject;
 mod error;
 #[cfg(feature = "http")]
 mod exchange;
+mod failing;
 pub mod failover;
 pub mod filter;
 #[cfg(test)]
@@ -63,6 +65,7 @@ pub(crate) mod selector;
 pub mod shard;
 #[cfg(test)]
 mod tests;
+mod tier;
 
 #[doc(no_inline)]
 pub use self::balance::{Balancer, BalancerContext, SlowStart, Subset};

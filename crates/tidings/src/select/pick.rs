@@ -6,8 +6,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::candidate::Candidate;
 use super::clock::Clock;
 use super::eject::Admission;
-use super::hang::Unanswered;
+use super::hang::CallWait;
 use super::outcome::Outcome;
+use super::tier::Choice;
 use tidings_core::records::{Endpoint, Instance};
 use tidings_core::time::Time;
 use tidings_core::view::ServiceInstance;
@@ -24,6 +25,7 @@ pub struct Pick {
     candidate: Arc<Candidate>,
     clock: Clock,
     started: Time,
+    key: Option<u64>,
     source: TimeSource,
     is_probe: bool,
     is_hedged: bool,
@@ -38,19 +40,14 @@ pub(super) enum TimeSource {
 }
 
 impl Pick {
-    pub(super) fn new(
-        candidate: &Arc<Candidate>,
-        admission: Admission,
-        now: Time,
-        clock: Clock,
-        source: TimeSource,
-    ) -> Self {
+    pub(super) fn new(candidate: &Arc<Candidate>, admission: Admission, clock: Clock, choice: &Choice<'_>) -> Self {
         candidate.call_stats.begin_call();
         Self {
             candidate: Arc::clone(candidate),
             clock,
-            started: now,
-            source,
+            started: choice.now,
+            key: choice.call.key_hash(),
+            source: choice.source,
             is_probe: admission == Admission::Probe,
             is_hedged: false,
             is_finished: false,
@@ -102,7 +99,7 @@ impl Pick {
     #[doc(hidden)]
     pub fn finish_at(mut self, outcome: Outcome, now: Time) {
         self.is_finished = true;
-        self.candidate.ejector.record_outcome(&self.candidate, outcome, self.started, now);
+        self.candidate.ejector.record_outcome(&self.candidate, outcome, self.wait_until(now));
     }
 
     /// Reports that the caller gave up at the time `now`, which is from the same clock as the time of the pick. Only a
@@ -122,10 +119,14 @@ impl Pick {
 
     fn record_wait(&self, now: Time) {
         let vitals = &self.candidate.call_stats;
-        vitals.record_wait(self.started, now);
         if !self.is_hedged {
-            self.candidate.ejector.judge_cancelled(vitals, Unanswered { started: self.started, now });
+            self.candidate.ejector.judge_wait(vitals, self.wait_until(now));
         }
+        vitals.record_wait(self.started, now);
+    }
+
+    const fn wait_until(&self, now: Time) -> CallWait {
+        CallWait { started: self.started, now, key: self.key }
     }
 
     #[cold]

@@ -1,14 +1,16 @@
 //! The picker chooses an instance of one service for each call, and learns from how the calls end.
 
 mod keyed;
+mod ranking;
 
+use std::collections::btree_map::Entry;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, MutexGuard, PoisonError, TryLockError};
 
 use arc_swap::{ArcSwap, Guard};
 
 use self::keyed::KeyRouting;
-use super::balance::{Balancer, BalancerContext, Ewma, SlowStart, Subset};
+use super::balance::{Balancer, Ewma, SlowStart, Subset};
 use super::call::{ANY_CALL, Call};
 use super::candidate::{Candidate, InstanceRef};
 use super::candidate_set::{CandidateSet, ServiceSnapshot};
@@ -18,11 +20,12 @@ use super::error::SettingError;
 use super::error::{PickError, no_instance_error};
 use super::hash::{SCRAMBLE_STEP, scramble};
 use super::pick::{Pick, TimeSource};
-use super::pick_counter::{KnownInstance, KnownInstances, PickCounter, PickedInstances};
+use super::pick_counter::{KnownInstance, PickCounter, PickedInstances};
 use super::selector::Selector;
+use super::tier::{Choice, TRIES_PER_TIER, Tier, TierRule};
 use crate::host::random::seed_for;
 use tidings_core::time::Time;
-use tidings_core::view::{Service, ServiceInstance, Status, ViewControl, ViewReader};
+use tidings_core::view::{Status, ViewControl, ViewReader};
 
 /// How often a pick chooses a candidate at most, if other threads keep taking the probes of the chosen ones.
 const CHOICES_MAX: usize = 4;
@@ -56,8 +59,8 @@ impl InstancePicker for Picker {
 /// - [`SmoothWeighted`](super::balance::SmoothWeighted) takes a lock at each pick.
 /// - The first pick after a change of the service rebuilds the candidates. Until this is done, other threads use the
 ///   old candidates.
-/// - One pick in each [`Ejection::interval`] compares success rates. Like this pick, one that finds an instance hung
-///   often enough to eject it takes the lock of the ejections.
+/// - One pick in each [`Ejection::interval`] compares success rates. It takes the lock of the ejections, and so does
+///   a pick that finds an instance without an answer for half a second.
 ///
 /// ```
 /// # use std::{net::SocketAddr, sync::Arc};
@@ -80,18 +83,33 @@ impl InstancePicker for Picker {
 /// pick.finish(Outcome::Succeeded);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
+///
+/// # Preferences
+///
+/// Near zones, a [subset](Self::with_subset), a [session's instance](Call::to), the owner of a [key](Call::by_key), a
+/// group [with a fallback](Selector::or_default_group) and a region [with failover](Selector::failover) only prefer
+/// instances. Calls go to the next ones while these keep failing. An instance keeps failing if
+///
+/// - it is [ejected](Ejection),
+/// - its recent failures outnumber its successes by [`Ejection::failures`], or
+/// - it has answered nothing for 2.5 s, and for ten times its latency. Before its first answer that is 10 s.
+///
+/// A zone, a subset, a group or a region keeps all its calls while half of its instances work. One call every 1 to 10 s
+/// finds out whether they work again. A call that has failed twice among them tries the next ones. If all instances
+/// fail, the calls stay where they are preferred. No call ever goes to an instance that the selector rejects.
 // The fields that every call reads come first, so that they share one cache line.
 #[derive(Debug)]
 #[repr(C, align(64))]
 pub struct Picker {
     candidate_set: ArcSwap<CandidateSet>,
     reader: ViewReader,
-    ejector: Arc<Ejector>,
     clock: Clock,
     random: AtomicU64,
     seed: u64,
     slow_start: Option<SlowStart>,
     name: Arc<str>,
+    /// That of the first tier.
+    ejector: Arc<Ejector>,
     selector: Selector,
     subset: Option<Subset>,
     /// The caller's zone, if calls without a key prefer it.
@@ -123,8 +141,8 @@ impl Picker {
             clock: Clock::start(),
             seed,
             random: AtomicU64::new(seed),
+            candidate_set: ArcSwap::from_pointee(CandidateSet::empty(balancer, &ejector)),
             ejector,
-            candidate_set: ArcSwap::from_pointee(CandidateSet::empty(balancer)),
             pick_counter,
         }
     }
@@ -142,7 +160,7 @@ impl Picker {
     /// Sets the balancer, which chooses among the instances, also for [calls with a key](Call::by_key).
     #[must_use]
     pub fn with_balancer(mut self, balancer: Box<dyn Balancer>) -> Self {
-        self.candidate_set = ArcSwap::from_pointee(CandidateSet::empty(balancer));
+        self.candidate_set = ArcSwap::from_pointee(CandidateSet::empty(balancer, &self.ejector));
         self.keys = KeyRouting::by_balancer();
         self
     }
@@ -179,7 +197,7 @@ impl Picker {
 
     /// Drops the candidates of earlier picks. They would hide a new setting until the service changes.
     fn without_candidates(mut self) -> Self {
-        self.candidate_set.store(Arc::new(self.candidate_set.load().next_empty()));
+        self.candidate_set.store(Arc::new(self.candidate_set.load().next_empty(&self.ejector)));
         self.keys = self.keys.unused();
         self
     }
@@ -188,10 +206,11 @@ impl Picker {
     pub(super) fn unused(&self) -> Self {
         // Balancers are promised that one thread at a time makes their successors.
         let _changing = self.pick_counter.instances.lock().unwrap_or_else(PoisonError::into_inner);
+        let ejector = Arc::new(self.ejector.for_view(self.reader.clone()));
         Self {
-            candidate_set: ArcSwap::from_pointee(self.candidate_set.load().next_empty()),
+            candidate_set: ArcSwap::from_pointee(self.candidate_set.load().next_empty(&ejector)),
             reader: self.reader.clone(),
-            ejector: Arc::new(self.ejector.for_view(self.reader.clone())),
+            ejector,
             clock: self.clock,
             random: AtomicU64::new(self.draw()),
             seed: self.seed,
@@ -259,73 +278,88 @@ impl Picker {
 
     fn choose(&self, call: &Call, now: Time, source: TimeSource) -> Result<Pick, PickError> {
         match call.key_hash() {
-            None => self.choose_with(call, now, source, CandidateSet::choose),
+            None => self.choose_with(call, now, source, &Tier::choose),
+            Some(key) if call.needs_owner() => self.choose_owner(call, key, now, source),
             Some(_) => self.choose_by_key(call, now, source),
         }
     }
 
-    fn choose_with(
-        &self,
-        call: &Call,
-        now: Time,
-        source: TimeSource,
-        choose: impl Fn(&CandidateSet, &Call, &BalancerContext<'_>) -> Option<usize>,
-    ) -> Result<Pick, PickError> {
+    fn choose_with(&self, call: &Call, now: Time, source: TimeSource, rule: &impl TierRule) -> Result<Pick, PickError> {
         let set = self.current(now)?;
-        let candidates = set.candidates();
-        if candidates.is_empty() {
+        if set.is_empty() {
             return Err(self.why_no_instance(&set));
         }
-        self.ejector.sweep_if_due(now);
-        let random = self.draw();
-        let heeded = self.ejector.must_avoid_ejected().then_some(&*self.ejector);
         let slow_start = self.slow_start.filter(|_| set.is_slow_start(now));
-        let ask = BalancerContext::new(call, now, (self.seed, random), heeded, slow_start);
-        let begin = |candidate: &Arc<Candidate>, admission| {
-            self.ejector.time_call(&candidate.call_stats, candidates, now);
-            Pick::new(candidate, admission, now, self.clock, source)
-        };
-        // An ejected instance gets one probe at a time. Another thread may take it between `choose` and `admit`. Then
+        let choice = Choice { call, now, source, seed: self.seed, random: self.draw(), slow_start };
+        let chosen = choice.in_tier(set.preferred_tier(call, choice.random), rule);
+        match chosen {
+            Some(candidate) if !candidate.is_failing() && call.tries() < TRIES_PER_TIER => {
+                Ok(self.begin(candidate, Admission::Admitted, &choice))
+            }
+            _ if set.has_newest_regions() => self.choose_after_failures(&set, chosen, &choice, rule),
+            _ => self.choose_in_newest_regions(&choice, rule),
+        }
+    }
+
+    fn begin(&self, candidate: &Arc<Candidate>, admission: Admission, choice: &Choice<'_>) -> Pick {
+        candidate.ejector.time_call(&candidate.call_stats, choice.call.key_hash(), choice.now);
+        Pick::new(candidate, admission, self.clock, choice)
+    }
+
+    #[cold]
+    fn choose_in_newest_regions(&self, choice: &Choice<'_>, rule: &impl TierRule) -> Result<Pick, PickError> {
+        let set = self.refresh(choice.now, CandidateSet::has_newest_regions)?;
+        if set.is_empty() {
+            return Err(self.why_no_instance(&set));
+        }
+        let chosen = choice.in_tier(set.preferred_tier(choice.call, choice.random), rule);
+        self.choose_after_failures(&set, chosen, choice, rule)
+    }
+
+    /// `chosen` is the choice in the preferred tier. If every candidate is ejected or was tried, the first try of a
+    /// call goes to an ejected instance, which is better than no instance. Later tries fail.
+    #[cold]
+    fn choose_after_failures<'s>(
+        &self,
+        set: &'s CandidateSet,
+        mut chosen: Option<&'s Arc<Candidate>>,
+        choice: &Choice<'_>,
+        rule: &impl TierRule,
+    ) -> Result<Pick, PickError> {
+        let call = choice.call;
+        let preferred = set.preferred_tier(call, choice.random);
+        let tiers = std::iter::once(preferred).chain(set.tiers().filter(|tier| !std::ptr::eq(*tier, preferred)));
+        let has_preference = set.has_preference() || call.preferred().or(call.key_hash()).is_some();
+        // An ejected instance gets one probe at a time. Another thread may take it between the choice and `admit`. Then
         // this pick chooses again.
         for _ in 0..CHOICES_MAX {
-            let Some(index) = choose(&set, call, &ask) else { break };
-            let candidate = &candidates[index];
-            match heeded.map_or(Admission::Admitted, |ejector| ejector.admit(candidate, now)) {
-                Admission::Rejected => {}
-                admission => return Ok(begin(candidate, admission)),
+            let found = if has_preference { choice.yielding(chosen, tiers.clone(), rule) } else { chosen };
+            let Some(candidate) = found else { break };
+            match candidate.ejector.admit(candidate, choice.now) {
+                Admission::Rejected => chosen = choice.in_tier(preferred, rule),
+                admission => return Ok(self.begin(candidate, admission, choice)),
             }
         }
-        self.last_resort(&set, call, now, random, choose).map(|index| begin(&candidates[index], Admission::Admitted))
-    }
-
-    /// The fallback when every candidate is ejected or was tried. The first try of a call goes to an ejected instance,
-    /// which is better than no instance. Later tries fail.
-    #[cold]
-    fn last_resort(
-        &self,
-        set: &CandidateSet,
-        call: &Call,
-        now: Time,
-        random: u64,
-        choose: impl Fn(&CandidateSet, &Call, &BalancerContext<'_>) -> Option<usize>,
-    ) -> Result<usize, PickError> {
-        if call.tries() == 0 {
-            let ask = BalancerContext::new(call, now, (self.seed, random), None, None);
-            if let Some(index) = choose(set, call, &ask) {
-                return Ok(index);
-            }
+        match choice.despite_ejections(preferred, rule).filter(|_| call.tries() == 0) {
+            Some(candidate) => Ok(self.begin(candidate, Admission::Admitted, choice)),
+            None => Err(self.exhausted(call, set.all_candidates().count())),
         }
-        let candidates = set.candidates().len();
-        Err(PickError::Exhausted { name: self.name.to_string(), tried: call.tries(), candidates })
     }
 
-    /// The instances that the picker chooses from now.
+    fn exhausted(&self, call: &Call, candidates: usize) -> PickError {
+        PickError::Exhausted { name: self.name.to_string(), tried: call.tries(), candidates }
+    }
+
+    /// The instances that the picker chooses from now, without those that get calls only while these fail.
     ///
     /// # Errors
     /// As for [`pick_at`](Self::pick_at).
     pub fn candidates(&self) -> Result<Vec<Arc<Candidate>>, PickError> {
         let set = self.current(self.clock.now())?;
-        if set.candidates().is_empty() { Err(self.why_no_instance(&set)) } else { Ok(set.candidates().to_vec()) }
+        if set.is_empty() {
+            return Err(self.why_no_instance(&set));
+        }
+        Ok(set.tiers().filter(|tier| tier.share > 0.0).flat_map(|tier| &tier.candidates).cloned().collect())
     }
 
     /// Returns 64 random bits. Two threads that draw at the same moment may get the same bits. This is harmless,
@@ -336,7 +370,8 @@ impl Picker {
         scramble(random)
     }
 
-    /// Counters of the picker's ejections. They leave out calls with a key that ignore the picker's zones or subset.
+    /// Counters of the ejections among the most preferred instances. They leave out calls with a key that ignore the
+    /// picker's zones or subset.
     #[doc(hidden)]
     pub fn stats(&self) -> EjectionStats {
         self.ejector.stats()
@@ -344,23 +379,23 @@ impl Picker {
 
     fn current(&self, now: Time) -> Result<Guard<Arc<CandidateSet>>, PickError> {
         let set = self.candidate_set.load();
-        if set.is_newest() && !self.reader.is_stopped() { Ok(set) } else { self.refresh(now) }
+        if set.is_newest() && !self.reader.is_stopped() { Ok(set) } else { self.refresh(now, CandidateSet::is_newest) }
     }
 
     #[cold]
-    fn refresh(&self, now: Time) -> Result<Guard<Arc<CandidateSet>>, PickError> {
+    fn refresh(&self, now: Time, is_current: fn(&CandidateSet) -> bool) -> Result<Guard<Arc<CandidateSet>>, PickError> {
         if let Some(reason) = self.reader.stop_reason() {
             return Err(PickError::Stopped(reason));
         }
         // This must happen before the known instances are locked. Readers of the pick counts lock the list of choosers
         // first, and then the known instances of each chooser. In the other order, two threads could wait for each
         // other for ever.
-        if self.pick_counter.set_algorithm(self.candidate_set.load().balancer()) {
+        if self.pick_counter.set_algorithm(&*self.candidate_set.load().first().balancer) {
             ViewControl(&self.reader).register_chooser(&self.pick_counter);
         }
         let Some(mut book) = self.lock_instances_unless_busy() else { return Ok(self.candidate_set.load()) };
         let set = self.candidate_set.load();
-        if set.is_newest() {
+        if is_current(&set) {
             return Ok(set);
         }
         let Some(source) = ServiceSnapshot::of(&self.reader, &self.name, &self.selector) else {
@@ -368,11 +403,11 @@ impl Picker {
             book.keep_counts(gone);
             if set.service().is_some() {
                 self.ejector.replace_candidates(&[]);
-                self.candidate_set.store(Arc::new(set.next_empty()));
+                self.candidate_set.store(Arc::new(set.next_empty(&self.ejector)));
             }
             return Err(self.reader.lookup(&self.name).map_or_else(Into::into, |_| PickError::NotReady));
         };
-        self.update_known(&mut book, source.service(), set.service().is_none(), now);
+        self.update_known(&mut book, &source, set.service().is_none(), now);
         self.candidate_set.store(Arc::new(self.next_set(&set, source, &book.known)));
         Ok(self.candidate_set.load())
     }
@@ -382,7 +417,7 @@ impl Picker {
     fn lock_instances_unless_busy(&self) -> Option<MutexGuard<'_, PickedInstances>> {
         match self.pick_counter.instances.try_lock() {
             Ok(book) => Some(book),
-            Err(TryLockError::WouldBlock) if !self.candidate_set.load().candidates().is_empty() => None,
+            Err(TryLockError::WouldBlock) if !self.candidate_set.load().is_empty() => None,
             // There are no candidates yet, so this pick must wait. Or a thread panicked and left only a part of the
             // instances, which the next change completes.
             Err(_) => Some(self.pick_counter.instances.lock().unwrap_or_else(PoisonError::into_inner)),
@@ -391,12 +426,13 @@ impl Picker {
 
     /// Updates the known instances from a new snapshot: removes those that are gone, and adds new ones. An ejected
     /// instance may be probed at once if its record changed or it became healthy.
-    fn update_known(&self, book: &mut PickedInstances, service: &Service, is_first: bool, now: Time) {
+    fn update_known(&self, book: &mut PickedInstances, source: &ServiceSnapshot, is_first: bool, now: Time) {
         let mut before = std::mem::take(&mut book.known);
-        for offered in service.all() {
+        for offered in source.in_all_regions().flat_map(|service| service.all()) {
             let place = InstanceRef::of(offered);
+            let Entry::Vacant(entry) = book.known.entry(place) else { continue };
             let is_healthy = offered.is_healthy();
-            let was = before.remove(&place);
+            let was = before.remove(entry.key());
             let became_healthy = is_healthy && !is_first && !was.as_ref().is_some_and(|was| was.is_healthy);
             let vitals = was.as_ref().map_or_else(Arc::default, |was| Arc::clone(&was.call_stats));
             if became_healthy {
@@ -405,38 +441,9 @@ impl Picker {
             if became_healthy || was.is_some_and(|was| was.instance != offered.instance) {
                 self.ejector.allow_probe(&vitals, now);
             }
-            book.known.insert(
-                place,
-                KnownInstance { call_stats: vitals, instance: Arc::clone(&offered.instance), is_healthy },
-            );
+            entry.insert(KnownInstance { call_stats: vitals, instance: Arc::clone(&offered.instance), is_healthy });
         }
         book.keep_counts(before);
-    }
-
-    /// Chooses the candidates from a new snapshot. `before` is the current set.
-    fn next_set(&self, before: &CandidateSet, source: ServiceSnapshot, known: &KnownInstances) -> CandidateSet {
-        let selector = self.selector.clone().nearest(self.own_zone.clone());
-        let mut localities = selector.select(source.service()).localities;
-        if let Some(subset) = &self.subset {
-            localities.iter_mut().for_each(|locality| subset.keep(&mut locality.instances));
-        }
-        let instances = || localities.iter().flat_map(|locality| &locality.instances);
-        let total: f64 = instances().map(|o| f64::from(o.instance.weight)).sum();
-        let mean = total / instances().count().max(1) as f64;
-        let candidate = |offered: &ServiceInstance| {
-            let vitals = &known.get(&InstanceRef::of(offered)).expect("every instance was just remembered").call_stats;
-            let share = mean / f64::from(offered.instance.weight.max(1));
-            Arc::new(Candidate::new(offered, vitals, share, &self.selector, &self.ejector))
-        };
-        let candidates: Vec<_> = instances().map(candidate).collect();
-        let newest =
-            candidates.iter().map(|candidate| candidate.call_stats.healthy_since.load(Relaxed)).max().unwrap_or(0);
-        let slow_start_end = match self.slow_start {
-            Some(slow_start) if newest > 0 => Time::from_nanos(newest) + slow_start.window,
-            _ => Time::ZERO,
-        };
-        self.ejector.replace_candidates(&candidates);
-        before.next(source, &localities, candidates, slow_start_end)
     }
 
     #[cold]

@@ -1,11 +1,14 @@
 //! Selectors decide which instances of a service a caller may use at all: by namespace, group, version, tags, zone and
 //! more.
 
+mod published;
+
 use std::fmt;
 use std::sync::Arc;
 
 use semver::{Version, VersionReq};
 
+pub(super) use self::published::PublishedSelector;
 use super::filter::Filter;
 use tidings_core::records::{Endpoint, Key};
 use tidings_core::view::scope::LookupScope;
@@ -186,7 +189,8 @@ impl Selector {
 
     /// Uses another region while this one has no healthy instance of the service; see [`LookupScope::failover`]. The
     /// region is chosen by all instances in the namespace and group. If the rest of the selector accepts none there,
-    /// the first region in which it accepts one is used.
+    /// the first region in which it accepts one is used. A picker also goes on to the next region while its
+    /// calls [keep failing](crate::select::Picker#preferences).
     #[must_use]
     pub fn failover(mut self) -> Self {
         self.scope = Some(self.scope.unwrap_or_default().failover());
@@ -205,7 +209,8 @@ impl Selector {
         self
     }
 
-    /// Accepts instances without a group, while no instance of the wanted group can take a call.
+    /// Accepts instances without a group, while no instance of the wanted group can take a call, or the calls to
+    /// them [keep failing](crate::select::Picker#preferences).
     #[must_use]
     pub fn or_default_group(mut self) -> Self {
         self.or_default_group = true;
@@ -267,7 +272,8 @@ impl Selector {
     ///
     /// If too few instances of a zone are healthy (see [`near_ratio_min`](Self::near_ratio_min)), the zone gets only
     /// the calls that it can take, and the next zone gets the others. Instances in all other zones come last. An
-    /// instance without a zone is in the zone of its member.
+    /// instance without a zone is in the zone of its member. The next zone also gets the calls while those to a nearer
+    /// one [keep failing](crate::select::Picker#preferences).
     #[must_use]
     pub fn near<Z: Into<Arc<str>>>(mut self, zones: impl IntoIterator<Item = Z>) -> Self {
         self.near = zones.into_iter().map(Into::into).collect();
@@ -393,14 +399,41 @@ impl Selector {
         if found.localities.is_empty() || (has_only_suspects && of_default.has_healthy()) { of_default } else { found }
     }
 
+    /// Whether [`select`](Self::select) may leave out healthy instances that the selector accepts.
+    pub(super) fn has_fallbacks(&self) -> bool {
+        self.prefers_zones() || self.or_default_group
+    }
+
+    /// All healthy instances that the selector accepts, by their group and then by their zone, the preferred ones
+    /// first.
+    pub(super) fn by_preference(&self, service: &Service) -> Vec<Vec<ServiceInstance>> {
+        let accepted = service.healthy().iter().filter(|one| self.mismatch(one).is_none()).cloned();
+        let (wanted, default): (Vec<_>, Vec<_>) =
+            accepted.partition(|one| self.takes_group(one.instance.group.as_deref()));
+        let mut ranked = Vec::new();
+        for mut rest in [wanted, default] {
+            for step in 0..self.near.len() {
+                if rest.iter().filter(|one| self.is_near(one, step)).count() >= self.near_min {
+                    ranked.push(rest.extract_if(.., |one| self.is_near(one, step)).collect());
+                }
+            }
+            ranked.push(rest);
+        }
+        ranked
+    }
+
+    /// Whether the instance is in one of the near zones up to the one with the index `step`.
+    fn is_near(&self, offered: &ServiceInstance, step: usize) -> bool {
+        self.near[..=step].iter().any(|zone| lies_in(zone_of(offered), zone))
+    }
+
     /// Selects from `able`, the instances that match and serve. The healthy ones in near zones come first. Those in
     /// farther zones get the calls that the near zones cannot take.
     fn choose(&self, able: &[&ServiceInstance]) -> Selection {
         let found = |localities| Selection { localities, stale: 0, is_default_group: false };
         let (mut localities, mut left, mut rest) = (Vec::new(), 1.0, able.to_vec());
         for step in 0..self.near.len() {
-            let is_near = |o: &&ServiceInstance| self.near[..=step].iter().any(|zone| lies_in(zone_of(o), zone));
-            let (near, further): (Vec<_>, Vec<_>) = rest.iter().copied().partition(is_near);
+            let (near, further): (Vec<_>, Vec<_>) = rest.iter().copied().partition(|one| self.is_near(one, step));
             if let Some(locality) = self.locality(&near, self.near_min, left) {
                 left -= locality.share;
                 localities.push(locality);

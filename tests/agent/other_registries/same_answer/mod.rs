@@ -5,6 +5,7 @@ mod interfaces;
 mod matrix;
 mod odd_names;
 mod screens;
+mod weights;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -6,7 +6,7 @@ use hickory_proto::op::{Message as DnsMessage, MessageType, OpCode, Query, Respo
 use hickory_proto::rr::{Name, RecordType};
 use tidings::registry::{LookupScope, Registration};
 use tidings::select::layers::Discovered;
-use tidings::select::{Picker, Selector};
+use tidings::select::{Outcome, Picker, Selector};
 use tidings::{Endpoint, Event, Instance};
 use tidings_agent::dns::{DnsCountersHandle, DnsHandler, DnsServerConfig, QuerySource};
 use tidings_agent_runtime::sources::{ExportedServices, PeerRegion, SourceAccess, Sources, SourcesConfig};
@@ -316,6 +316,30 @@ async fn failover_leaves_a_region_that_has_nothing_for_the_lookup() {
     at_home.update(|one| one.weight = 0).await.unwrap();
     eu.assert_failover_gives("10.2.0.1", "us").await;
     assert_eq!(eu.each("/v2/services", "/outages", "/failover"), ["us"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn calls_that_fail_at_home_go_to_a_region_that_appears_later_and_return() {
+    let us = gateway("us", member("us-1", &[]).await, &["web"]).await;
+    let eu = gateway("eu", soon(builder("eu-1", &[]).failover(["us"]).start()).await.unwrap(), &[]).await;
+    let _at_home = register(&eu.registry, "web", "10.1.0.1:80").await;
+    let _abroad = register(&us.registry, "web", "10.2.0.1:80").await;
+    let picker = |selector| Picker::new(eu.registry.reader(), "web").with_selector(selector);
+    let (anywhere, only_here) = (picker(Selector::new().failover()), picker(Selector::new()));
+    let calls_at_home = |picker: &Picker, at_home: Outcome| {
+        let call = |_: &u32| {
+            let pick = picker.pick().unwrap();
+            let is_at_home = pick.instance().origin.is_none();
+            pick.finish(if is_at_home { at_home } else { Outcome::Succeeded });
+            is_at_home
+        };
+        (0..100).filter(call).count()
+    };
+    assert_eq!(calls_at_home(&anywhere, Outcome::Failed), 100);
+    let _importing = import(&eu.registry, "us", &[&us]).await;
+    polling::eventually("calls go abroad", async || calls_at_home(&anywhere, Outcome::Failed) <= 1).await;
+    assert_eq!(calls_at_home(&only_here, Outcome::Failed), 100);
+    polling::eventually("calls return", async || calls_at_home(&anywhere, Outcome::Succeeded) == 100).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

@@ -212,7 +212,8 @@ impl ConsulExport<'_> {
 
     /// The entries that a service should have, by their ids. Clients of Consul cannot ask for a namespace or a group.
     fn wanted(&self, name: &str) -> BTreeMap<String, ServiceToExport> {
-        let (service, registered) = (self.source.own.service(name), self.source.mirror().registered(name));
+        let (service, registered) =
+            (self.source.own.service(name).with_whole_weights(), self.source.mirror().registered(name));
         let mut wanted = BTreeMap::new();
         // The healthy instances come first, so they count if several have one address.
         for one in

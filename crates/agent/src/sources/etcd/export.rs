@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep};
 use super::EtcdSource;
 use super::api::{EtcdClient, Streamed, encoded, number};
 use super::entries::{lease_of, leases_of};
+use crate::catalog::caller::with_weights_for_values;
 use crate::catalog::listing::listed;
 use crate::formats::etcd_keys::KeySource;
 use crate::sources::client::SourceError;
@@ -97,7 +98,8 @@ impl EtcdSource {
     /// The keys below the prefixes that this agent's own API of etcd would list for the instances that get calls.
     fn wanted(&self, name: &str) -> Keys {
         let Self { registry, prefixes, .. } = self;
-        let (service, registered) = (registry.own.service(name), registry.mirror().registered(name));
+        let (service, registered) =
+            (with_weights_for_values(registry.own.service(name)), registry.mirror().registered(name));
         let mut wanted = Keys::new();
         let has_weighted = listed(&service).any(|one| gets_calls_elsewhere(&one) && one.instance.weight > 0);
         for one in registered_here(&service)

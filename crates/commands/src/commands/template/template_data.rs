@@ -182,7 +182,7 @@ fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<Templ
         address: valid_address(&record.address)?,
         host: record.address.host.to_string(),
         port: record.address.port,
-        weight: record.weight.into(),
+        weight: listed.scaled_weight.unwrap_or(record.weight).into(),
         healthy: listed.healthy,
         kept: listed.kept,
         gets_calls: listed.gets_calls.unwrap_or(listed.healthy),

@@ -55,7 +55,8 @@ impl fmt::Debug for MaglevTable {
 
 impl Balancer for Maglev {
     fn for_candidates(&self, candidates: &[Arc<Candidate>]) -> Box<dyn Balancer> {
-        let made_of: Vec<_> = candidates.iter().map(|candidate| (candidate.hash(), candidate.weight())).collect();
+        let made_of: Vec<_> =
+            candidates.iter().map(|candidate| (candidate.hash(), candidate.weight_for_keys())).collect();
         let table = if self.table.built_from == made_of {
             Arc::clone(&self.table)
         } else {

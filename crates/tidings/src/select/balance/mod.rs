@@ -115,6 +115,7 @@ pub struct BalancerContext<'a> {
     was_key_read: Cell<bool>,
     ejector: Option<&'a Ejector>,
     slow_start: Option<SlowStart>,
+    avoids_failing: bool,
 }
 
 impl<'a> BalancerContext<'a> {
@@ -125,7 +126,17 @@ impl<'a> BalancerContext<'a> {
         ejector: Option<&'a Ejector>,
         slow_start: Option<SlowStart>,
     ) -> Self {
-        Self { call, now, seed, random: Cell::new(random), was_key_read: Cell::new(false), ejector, slow_start }
+        let (random, was_key_read) = (Cell::new(random), Cell::new(false));
+        Self { call, now, seed, random, was_key_read, ejector, slow_start, avoids_failing: false }
+    }
+
+    pub(super) const fn avoiding_failing(mut self) -> Self {
+        self.avoids_failing = true;
+        self
+    }
+
+    pub(super) const fn call(&self) -> &Call {
+        self.call
     }
 
     /// The time of the call, by the picker's clock.
@@ -162,9 +173,11 @@ impl<'a> BalancerContext<'a> {
         ((u128::from(self.draw()) * n as u128) >> 64) as usize
     }
 
-    /// Whether the candidate may get this call: it is not ejected, and the call has not tried it.
+    /// Whether the candidate may get this call: it is not ejected or avoided, and the call has not tried it.
     pub fn allows(&self, candidate: &Candidate) -> bool {
-        self.ejector.is_none_or(|ejector| ejector.may(candidate, self.now)) && !self.call.has_tried(candidate.token())
+        self.ejector.is_none_or(|ejector| ejector.may(candidate, self.now))
+            && !self.call.has_tried(candidate.token())
+            && !(self.avoids_failing && candidate.is_failing())
     }
 
     /// The part of its full share that the candidate gets now, above 0 and up to 1. It is less than 1 only during slow

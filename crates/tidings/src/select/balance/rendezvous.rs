@@ -44,7 +44,7 @@ pub(super) fn lowest(
 ) -> Option<usize> {
     let mut best: Option<(usize, f64)> = None;
     for (index, candidate) in candidates.iter().enumerate() {
-        let bid = bid(key, candidate.hash(), f64::from(candidate.weight()));
+        let bid = bid(key, candidate.hash(), f64::from(candidate.weight_for_keys()));
         let is_lower = best.is_none_or(|(_, lowest)| bid < lowest);
         if is_lower && ask.allows(candidate) && bound.is_none_or(|bound| bound.has_room(candidate)) {
             best = Some((index, bid));

@@ -15,7 +15,8 @@ pub struct RoundRobin {
 
 impl Balancer for RoundRobin {
     fn for_candidates(&self, _: &[Arc<Candidate>]) -> Box<dyn Balancer> {
-        Box::new(self.clone())
+        // With a shared counter, a call that asks two zones would skip a candidate in each.
+        Box::new(Self { turn: Arc::new(self.turn.load(Relaxed).into()) })
     }
 
     fn choose(&self, candidates: &[Arc<Candidate>], ask: &BalancerContext<'_>) -> Option<usize> {

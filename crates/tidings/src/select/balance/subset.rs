@@ -9,6 +9,8 @@ use tidings_core::view::ServiceInstance;
 /// How many callers an instance has is random: with c callers, n instances and subsets of size d, an instance has about
 /// c d / n callers. The standard deviation is about the square root of this number. Choose the size so that the numbers
 /// of callers differ little enough.
+///
+/// While the instances of its subset [keep failing](crate::select::Picker#preferences), a caller uses the others.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Subset {
     size: usize,
@@ -24,8 +26,13 @@ impl Subset {
 
     /// Removes the instances that are not in the caller's subset. The remaining instances keep their order.
     pub fn keep(&self, offered: &mut Vec<ServiceInstance>) {
+        self.split_off(offered);
+    }
+
+    /// Like [`keep`](Self::keep), and returns the removed instances.
+    pub(in crate::select) fn split_off(&self, offered: &mut Vec<ServiceInstance>) -> Vec<ServiceInstance> {
         if offered.len() <= self.size {
-            return;
+            return Vec::new();
         }
         let bid = |o: &ServiceInstance| {
             let place = instance_hash(&o.member.name, o.instance.id.as_str());
@@ -37,10 +44,11 @@ impl Subset {
         let limit = *limit;
         let mut left = self.size;
         let mut each = unsorted.into_iter();
-        offered.retain(|_| {
+        let is_left_out = |_: &mut ServiceInstance| {
             let is_kept = left > 0 && each.next().is_some_and(|bid| bid <= limit);
             left -= usize::from(is_kept);
-            is_kept
-        });
+            !is_kept
+        };
+        offered.extract_if(.., is_left_out).collect()
     }
 }

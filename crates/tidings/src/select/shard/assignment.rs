@@ -3,6 +3,7 @@
 use crate::select::candidate::InstanceRef;
 use crate::select::hash::{bid, instance_hash, key_hash, pair_hash};
 use crate::select::selector::Selector;
+use tidings_core::membership::NodeId;
 use tidings_core::view::{Service, ServiceInstance};
 
 /// The instances of a service among which keys are divided.
@@ -12,11 +13,19 @@ pub struct Shards {
     fence: u64,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ShardInstance {
-    hash: u64,
-    place: InstanceRef,
-    weight: u32,
+    pub(super) hash: u64,
+    pub(super) place: InstanceRef,
+    pub(super) weight: u32,
+    pub(super) offered: ServiceInstance,
+}
+
+/// Only what assigns keys is compared.
+impl PartialEq for ShardInstance {
+    fn eq(&self, other: &Self) -> bool {
+        (self.hash, &self.place, self.weight) == (other.hash, &other.place, other.weight)
+    }
 }
 
 impl ShardInstance {
@@ -25,6 +34,7 @@ impl ShardInstance {
             hash: instance_hash(&offered.member.name, offered.instance.id.as_str()),
             place: InstanceRef::of(offered),
             weight: offered.instance.weight,
+            offered: offered.clone(),
         }
     }
 
@@ -32,14 +42,6 @@ impl ShardInstance {
     pub(super) fn has_name_of(&self, other: &Self) -> bool {
         self.hash == other.hash
     }
-}
-
-/// The healthy instance that owns a key. For many keys, [`Shards`] is faster, and gives the same owners.
-/// `None` also if the owner is on the loopback address of another machine.
-pub fn owner_of<'s>(service: &'s Service, key: &[u8]) -> Option<&'s ServiceInstance> {
-    let shards = Shards::among(possible_owners(service).map(ShardInstance::of));
-    let owner = shards.assign(key)?;
-    service.healthy().iter().find(|offered| InstanceRef::of(offered) == *owner)
 }
 
 /// Instances on loopback count on every machine, because all members must get the same result.
@@ -65,7 +67,17 @@ impl Shards {
 
     /// The instance that owns the key; `None` if there is no instance.
     pub fn assign(&self, key: &[u8]) -> Option<&InstanceRef> {
-        self.bids(key).min_by(|(a, _), (b, _)| a.total_cmp(b)).map(|(_, place)| place)
+        self.lowest_bid(key_hash(key)).map(|(_, seat)| &seat.place)
+    }
+
+    pub(super) fn lowest_bid(&self, key: u64) -> Option<(f64, &ShardInstance)> {
+        self.bids(key).min_by(|(a, _), (b, _)| a.total_cmp(b))
+    }
+
+    /// The instance that owns the key, or that would own it if this member had none.
+    pub(super) fn best_beside(&self, me: NodeId, key: &[u8]) -> Option<&ServiceInstance> {
+        let others = self.bids(key_hash(key)).filter(|(_, seat)| seat.place.owner != me);
+        others.min_by(|(a, _), (b, _)| a.total_cmp(b)).map(|(_, seat)| &seat.offered)
     }
 
     /// The first `count` owners of the key, in order, for replicas; fewer if there are fewer instances. The first is
@@ -73,16 +85,15 @@ impl Shards {
     ///
     /// The owners are different instances. Two of them can belong to the same member.
     pub fn owners(&self, key: &[u8], count: usize) -> Vec<&InstanceRef> {
-        let mut bids: Vec<_> = self.bids(key).collect();
+        let mut bids: Vec<_> = self.bids(key_hash(key)).collect();
         bids.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-        bids.into_iter().take(count).map(|(_, place)| place).collect()
+        bids.into_iter().take(count).map(|(_, seat)| &seat.place).collect()
     }
 
     /// The bid of each instance for the key. The lowest bid wins, and of equal bids the first. All members have the
     /// bids in the same order.
-    fn bids(&self, key: &[u8]) -> impl Iterator<Item = (f64, &InstanceRef)> + use<'_> {
-        let key = key_hash(key);
-        self.seats.iter().map(move |seat| (bid(key, seat.hash, f64::from(seat.weight)), &seat.place))
+    fn bids(&self, key: u64) -> impl Iterator<Item = (f64, &ShardInstance)> {
+        self.seats.iter().map(move |seat| (bid(key, seat.hash, f64::from(seat.weight)), seat))
     }
 
     /// A hash of the instances, with their starts and weights. Two members with the same fence assign all keys alike. 0

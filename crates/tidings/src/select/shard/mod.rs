@@ -42,15 +42,19 @@
 //! whether two members saw the same instances. It does not show which of them saw the newer ones.
 
 mod assignment;
+mod notice;
 mod owned;
+pub(crate) mod owners;
 mod rules;
 #[cfg(test)]
 mod tests;
 mod watch;
 
-pub use self::assignment::{Shards, owner_of};
+pub use self::assignment::Shards;
 pub use self::owned::KeyChanges;
 use self::owned::OwnedKeys;
+pub(super) use self::owners::KeyOwners;
+pub use self::owners::owner_of;
 pub use self::watch::KeyWatch;
 
 #[cfg(doctest)]

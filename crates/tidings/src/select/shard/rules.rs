@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::assignment::{ShardInstance, Shards};
+use super::notice::{ABSENCES_MAX, WorkerNotice};
+use crate::select::selector::PublishedSelector;
 use crate::select::{InstanceRef, Selector};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::time::Time;
@@ -89,6 +91,24 @@ impl OwnershipRules {
         Ok(Shards::among(healthy.chain(self.within_grace(now).map(|absence| absence.instance.clone()))))
     }
 
+    /// What callers must know of the last decision. Without a grace, a silent worker changes no notice.
+    pub(super) fn notice(&self, abstention: Option<Abstention>, now: Time) -> WorkerNotice {
+        let ended = self.absences.iter().filter(|(_, absence)| !self.grace.is_zero() && now >= absence.grace_ends);
+        let waited_for = self.within_grace(now).map(|absence| (absence.instance.hash, absence.instance.weight));
+        WorkerNotice {
+            selector: PublishedSelector::of(&self.selector),
+            grace_ms: u64::try_from(self.grace.as_millis()).unwrap_or(u64::MAX),
+            majority_of: self.stated_workers,
+            lacks_majority: abstention.is_some() && self.stated_workers.is_some(),
+            waits_for: waited_for.take(ABSENCES_MAX).collect(),
+            has_replaced: ended.map(|(place, _)| place.token()).take(ABSENCES_MAX).collect(),
+        }
+    }
+
+    pub(super) fn is_worker(&self, offered: &ServiceInstance) -> bool {
+        self.selector.mismatch(offered).is_none()
+    }
+
     /// Begins the grace of workers that have started again since the last decision. A fast restart erases the instance
     /// before any member misses it.
     pub(super) fn note_restarts(&mut self, members: &Members, now: Time) {
@@ -169,7 +189,7 @@ fn check_contact(service: &Service) -> Result<(), Abstention> {
 }
 
 /// A worker is a member, however many instances it has.
-fn count_workers(instances: &[&ServiceInstance], counts: impl Fn(&ServiceInstance) -> bool) -> usize {
+pub(super) fn count_workers(instances: &[&ServiceInstance], counts: impl Fn(&ServiceInstance) -> bool) -> usize {
     instances.iter().filter(|one| counts(one)).map(|one| &one.member.name).collect::<BTreeSet<_>>().len()
 }
 
@@ -180,11 +200,11 @@ fn quiet_for(one: &ServiceInstance, me: NodeId, now: Time) -> Duration {
     one.member.last_heard.last().map_or(Duration::MAX, |heard| now.since(heard))
 }
 
-fn is_reached(one: &ServiceInstance) -> bool {
+pub(super) fn is_reached(one: &ServiceInstance) -> bool {
     one.is_present && one.member.state == MemberState::Reachable
 }
 
 /// Whether the instance is gone without notice. One that drains or fails its check has given up its keys itself.
-fn is_absent(one: &ServiceInstance) -> bool {
+pub(super) fn is_absent(one: &ServiceInstance) -> bool {
     one.instance.status.is_serving() && !is_reached(one) && one.member.state != MemberState::Left
 }

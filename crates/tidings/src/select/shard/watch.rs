@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::notice::NoticePublisher;
 use super::rules::{Abstention, OwnershipRules};
 use super::{KeyChanges, OwnedKeys, Shards};
 use crate::NODE_LOG;
@@ -16,7 +17,8 @@ use tidings_core::view::{Service, StopReason, ViewControl, ViewReader};
 /// Watches which keys a running member gains and loses. The [module](super) has an example, and says why this is no
 /// lock.
 ///
-/// Give all workers the same keys, selector and options.
+/// Give all workers the same keys, selector and options. Each publishes its selector and options in its instances, for
+/// [calls to the owner](crate::Call::to_owner).
 #[derive(Debug)]
 pub struct KeyWatch<K> {
     owned: OwnedKeys<K>,
@@ -26,6 +28,7 @@ pub struct KeyWatch<K> {
     shared: Arc<SharedDriverState>,
     /// For timers, which the program's runtime may lack.
     driver: WeakDriverHandle,
+    notices: NoticePublisher,
     abstention: Option<Abstention>,
     /// The decision for which the owned keys are current.
     applied: Option<Result<Shards, Abstention>>,
@@ -43,6 +46,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
             rules: OwnershipRules::new(selector),
             shared: Arc::clone(registry.driver().shared()),
             driver: registry.driver().downgrade(),
+            notices: NoticePublisher::new(registry.driver().downgrade()),
             abstention: None,
             applied: None,
         }
@@ -142,6 +146,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         self.owned.set_me(self.shared.peer().id);
         let decision = self.decide(now);
         if self.owned.me() == me_before && self.applied.as_ref() == Some(&decision) {
+            decision.into_iter().for_each(|shards| self.owned.refresh(shards));
             return None;
         }
         self.note_abstention(decision.as_ref().err().copied());
@@ -162,6 +167,9 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         let surplus_before = self.rules.surplus();
         self.rules.note_restarts(&self.reader.members(), now);
         let decision = self.rules.decide(&service, self.owned.me(), now);
+        let me = self.owned.me();
+        let own = service.all().iter().filter(|one| one.member.peer.id == me && self.rules.is_worker(one));
+        self.notices.publish(&self.rules.notice(decision.as_ref().err().copied(), now), own);
         for worker in self.rules.workers_to_probe(&service, self.owned.me(), now) {
             ViewControl(&self.reader).doubt(worker);
         }

@@ -4,9 +4,11 @@ mod balancers;
 mod calls;
 mod drains;
 mod hosts;
+mod keys;
 mod messaging;
 mod network;
 mod pauses;
+mod preferences;
 mod shards;
 mod survival;
 

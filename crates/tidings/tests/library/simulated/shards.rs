@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use tidings::registry::ServiceInstance;
 use tidings::select::shard::KeyWatch;
-use tidings::select::{Selector, key_hash};
+use tidings::select::{PickError, Selector, key_hash};
 use tidings::simulation::{Simulation, TICK};
-use tidings::{Builder, Instance};
+use tidings::{Builder, Call, Instance, Outcome, ServiceClient};
 
-use super::{Ended, ms, secs, seeds};
+use super::{Ended, idle, ms, secs, seeds};
 
 const WORKERS: [&str; 5] = ["a", "b", "c", "d", "e"];
 const KEYS: usize = 60;
@@ -31,8 +32,10 @@ impl Drop for Running {
 
 async fn work(builder: Builder, name: &'static str, owned: Owned) -> Ended {
     let registry = builder.start().await?;
-    let _instance = registry.register(Instance::on_port("jobs", 80)?.with_id("jobs")).await?;
-    let keys = KeyWatch::of(&registry, "jobs", Selector::new(), (0..KEYS).map(|key| key.to_string()));
+    let _instance = registry.register(Instance::on_port("jobs", 80)?.with_id("jobs").with_tag("on")).await?;
+    // Callers do not know the workers' selector, which leaves this one out.
+    let _other = registry.register(Instance::on_port("jobs", 81)?).await?;
+    let keys = KeyWatch::of(&registry, "jobs", Selector::new().tag("on"), (0..KEYS).map(|key| key.to_string()));
     let mut keys = keys.with_grace(GRACE).with_majority_of(WORKERS.len());
     let follow = async {
         let running = Running(owned, name);
@@ -69,6 +72,7 @@ impl Owned {
 struct History {
     simulation: Simulation,
     owned: Owned,
+    jobs: ServiceClient,
     /// The keys of each worker while all five run.
     shares: BTreeMap<&'static str, BTreeSet<String>>,
 }
@@ -80,10 +84,13 @@ impl History {
             let owned = owned.clone();
             simulation.host(name, async move |builder| work(builder, name, owned.clone()).await);
         }
+        simulation.host("caller", idle);
         simulation.settle();
         simulation.run_until(|_| owned.is_divided_among(&WORKERS) && owned.0.borrow().len() == WORKERS.len());
         let shares = owned.0.borrow().clone();
-        Self { simulation, owned, shares }
+        let caller = simulation.member("caller");
+        let jobs = simulation.run_on("caller", async move { caller.service("jobs") });
+        Self { simulation, owned, jobs, shares }
     }
 
     /// Runs for a time in which `holds` must always be true.
@@ -93,6 +100,30 @@ impl History {
             self.simulation.run_for(5 * TICK);
             assert!(holds(self), "not true: {what}");
         }
+    }
+
+    /// The worker that a call to the owner of each key gets. Every call fails there, which must change nothing.
+    fn called(&self) -> impl Iterator<Item = (String, Result<String, PickError>)> {
+        (0..KEYS).map(|key| key.to_string()).map(move |key| {
+            let worker = self.jobs.pick_for(&Call::to_owner(key.as_bytes())).map(|pick| {
+                assert_eq!(pick.address().port, 80);
+                let worker = pick.offered().member.name.to_string();
+                pick.finish(Outcome::Failed);
+                worker
+            });
+            (key, worker)
+        })
+    }
+
+    /// Whether each call goes to one of these workers that owns its key, and fails if none does.
+    fn calls_find_owners(&self, workers: &[&str]) -> bool {
+        let owner = |key: &String| workers.iter().copied().find(|worker| self.owned.of(worker).contains(key));
+        self.called().all(|(key, called)| called.as_deref().ok() == owner(&key))
+    }
+
+    /// Whether each call goes to the worker that has had its key at first, or fails.
+    fn calls_stay(&self) -> bool {
+        self.called().all(|(key, called)| called.ok().is_none_or(|worker| self.shares[&*worker].contains(&key)))
     }
 
     fn keep_their_keys(&self, workers: &[&str]) -> bool {
@@ -110,6 +141,7 @@ impl History {
         assert_eq!(self.owned.counts(&WORKERS), self.owned.counts(majority), "a minority has no keys after 3 s");
         self.always(secs(6), "no key has two owners, and the majority keeps its own", is_safe);
         assert!(majority.is_empty() || self.owned.is_divided_among(majority), "the majority has all keys");
+        assert!(self.calls_find_owners(majority), "calls go to the majority, or fail without one");
         self.simulation.heal();
     }
 
@@ -122,13 +154,13 @@ impl History {
         } else {
             self.simulation.pause(worker);
         }
-        self.always(away, "no key moves during the grace", nothing_moves);
+        self.always(away, "no key and no call moves during the grace", |it| nothing_moves(it) && it.calls_stay());
         if is_killed {
             self.simulation.restart(worker);
         } else {
             self.simulation.resume(worker);
         }
-        self.always(GRACE, "no key moves after a return within the grace", nothing_moves);
+        self.always(GRACE, "nothing moves after a return within the grace", |it| nothing_moves(it) && it.calls_stay());
     }
 
     fn go_away(&mut self, worker: &'static str, others: &[&str], is_drained: bool) {
@@ -140,6 +172,8 @@ impl History {
         let within = if is_drained { ms(500) } else { GRACE + secs(1) };
         self.always(within, "only the keys of the worker that goes move", |it| it.keep_their_keys(others));
         assert!(self.owned.is_divided_among(others), "its keys have moved within {within:?}");
+        self.simulation.run_for(ms(500));
+        assert!(self.calls_find_owners(others), "its calls have moved too");
         self.simulation.restart(worker);
     }
 
@@ -148,6 +182,7 @@ impl History {
         self.simulation.settle();
         self.simulation.run_for(secs(2));
         assert!(*self.owned.0.borrow() == self.shares, "the keys are back at their owners");
+        assert!(self.calls_find_owners(&WORKERS), "the calls are back at the owners");
     }
 }
 
@@ -183,4 +218,62 @@ fn a_worker_that_is_paused_beyond_the_grace_shares_its_keys_until_it_resumes() {
     assert_eq!(history.owned.of("e"), history.shares["e"]);
     history.simulation.resume("e");
     history.recover();
+}
+
+#[test]
+fn a_call_to_an_owner_says_why_there_is_none() {
+    let mut history = History::new(1);
+    let errors = |it: &History| it.called().filter_map(|(_, called)| called.err()).collect::<Vec<_>>();
+    history.simulation.kill("e");
+    history.simulation.run_for(secs(2));
+    assert_eq!(errors(&history), vec![PickError::OwnerAway { name: "jobs".into() }; history.shares["e"].len()]);
+    history.simulation.terminate("d");
+    history.simulation.terminate("c");
+    history.simulation.run_for(secs(10));
+    assert_eq!(errors(&history), vec![PickError::NoMajority { name: "jobs".into(), workers: 5 }; KEYS]);
+}
+
+#[test]
+fn a_worker_learns_where_its_keys_come_from_and_go() {
+    let (mut simulation, told) = (Simulation::new(1), Rc::new(RefCell::new(Vec::new())));
+    for (name, port) in [("a", 81), ("b", 82)] {
+        let told = Rc::clone(&told);
+        simulation.host(name, async move |builder: Builder| -> Ended {
+            let registry = builder.start().await?;
+            let _instance = registry.register(Instance::on_port("jobs", port)?).await?;
+            let mut keys = KeyWatch::of(&registry, "jobs", Selector::new(), (0..KEYS).map(|key| key.to_string()));
+            let follow = async {
+                while let Some(moved) = keys.next().await {
+                    let ports = |workers: BTreeMap<_, ServiceInstance>| -> Vec<_> {
+                        workers.values().map(|worker| worker.address().port).collect()
+                    };
+                    let counts = (moved.gained.len(), moved.lost.len());
+                    told.borrow_mut().push((name, counts, ports(moved.came_from), ports(moved.went_to)));
+                }
+                std::io::Result::Ok(())
+            };
+            let until_closed = async {
+                tokio::select! { ended = follow => ended, () = registry.gate().closed() => Ok(()) }
+            };
+            Ok(registry.serve_until_signal(until_closed, secs(20)).await?)
+        });
+        simulation.settle();
+        simulation.run_for(secs(1));
+    }
+    simulation.terminate("b");
+    simulation.run_for(secs(5));
+    let mut told = told.take();
+    told.sort_by_key(|(name, ..)| *name);
+    let share = told[1].1.1;
+    let (of_a, of_b) = (vec![81; share], vec![82; share]);
+    assert_eq!(
+        told,
+        [
+            ("a", (KEYS, 0), vec![], vec![]),
+            ("a", (0, share), vec![], of_b.clone()),
+            ("a", (share, 0), of_b, vec![]),
+            ("b", (share, 0), of_a.clone(), vec![]),
+            ("b", (0, share), vec![], of_a),
+        ]
+    );
 }

@@ -44,7 +44,8 @@ final class ServiceWatch extends Watch<ServiceInstance> {
         if (record.get("meta") instanceof Map<?, ?> meta) {
             meta.forEach((key, value) -> metadata.put((String) key, (String) value));
         }
-        metadata.put(WEIGHT, String.valueOf(((Number) record.get("weight")).intValue()));
+        Object scaled = ((Map<?, ?>) listed).get("scaled_weight");
+        metadata.put(WEIGHT, String.valueOf(((Number) (scaled == null ? record.get("weight") : scaled)).intValue()));
         String host = (String) MemberClient.field(record, "address", "host");
         return new DefaultServiceInstance(
                 (String) record.get("id"),
