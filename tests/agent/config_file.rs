@@ -15,7 +15,7 @@ use tempfile::TempDir;
 const TOKEN: &str = "0123456789abcdef0123";
 
 /// Writes a file that only its owner can read, and returns its path.
-fn write(dir: &TempDir, name: &str, text: &str) -> String {
+pub(crate) fn write(dir: &TempDir, name: &str, text: &str) -> String {
     let path = dir.path().join(name);
     fs::write(&path, text).expect("it is written");
     fs::set_permissions(&path, Permissions::from_mode(0o600)).expect("it is ours");

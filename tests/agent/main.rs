@@ -5,6 +5,7 @@
 pub mod support;
 
 mod aliases;
+mod callers;
 mod checks;
 mod cli;
 mod client;
@@ -12,6 +13,7 @@ mod config_file;
 mod connected;
 mod dns;
 mod hanging;
+mod history;
 mod http;
 mod identities;
 mod joining;

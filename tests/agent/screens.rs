@@ -12,7 +12,7 @@ fn shown(http: &str, arguments: &[&str]) -> String {
 
 /// Waits until a line of a command's output has all these words.
 #[track_caller]
-fn until_line(http: &str, arguments: &[&str], words: &[&str]) {
+pub(crate) fn until_line(http: &str, arguments: &[&str], words: &[&str]) {
     let has_all = |line: &str| words.iter().all(|word| line.contains(word));
     eventually(&format!("{arguments:?} says {words:?}"), || shown(http, arguments).lines().any(has_all));
 }

@@ -16,6 +16,11 @@ HISTORIES = {
     "retries": "one_faulty_instance_loses_no_call",
     "balancers": "no_balancer_loses_more_calls",
     "shards": "the_guarantees_for_sharded_workers_hold",
+    "preferences": "a_preference_yields_to_failures_and_returns",
+    "outage": "if_all_instances_fail_the_attempts_stay",
+    "bad-request": "one_bad_request_moves_no_other_call",
+    "bad-key": "one_bad_key_moves_no_other_key",
+    "many-keys": "instances_that_fail_for_many_keys_are_avoided",
 }
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve() / "simulated-services"
 OPTIMISED = [f"--config=profile.dev.package.{name}.opt-level=1" for name in ["'*'", "tidings-core"]]

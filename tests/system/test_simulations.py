@@ -20,6 +20,7 @@ step = pytest.mark.step
         pytest.param("experiment hostile --seeds 200", marks=step("hostile")),
         pytest.param("experiment rule-faults --seeds 1000", marks=step("rule-faults")),
         pytest.param("experiment messaging --seeds 2000", marks=step("messaging")),
+        pytest.param("experiment callers-view --nodes 1000 --seeds 2", marks=step("messaging")),
         pytest.param("experiment large-query --nodes 1000 --seeds 2", marks=step("messaging")),
         pytest.param("agents --seeds 10000", marks=step("agents")),
     ],

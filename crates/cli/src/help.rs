@@ -18,7 +18,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Commands to change the cluster", &["join", "leave", "forget", "tags", "keys", "policy", "revoke"]),
     (
         "Commands to find a problem",
-        &["doctor", "explain", "history", "rtt", "stats", "settings", "diff", "scenario", "debug"],
+        &["doctor", "explain", "history", "callers", "rtt", "stats", "settings", "diff", "scenario", "debug"],
     ),
     ("Commands to set up", &[]),
 ];

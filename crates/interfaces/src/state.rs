@@ -234,6 +234,12 @@ impl HttpState {
     ) -> u64 {
         self.note_discovery(subject.subject);
         let _open = (query.index != 0).then(|| GaugeGuard::new(&self.counters.polls_open));
+        let _watcher = match subject.subject {
+            WatchedSubject::Service(name) if query.index != 0 => {
+                self.registry.seam().service_counters().readers.watch(name)
+            }
+            _ => None,
+        };
         let _urgency = (query.index != 0).then(|| self.changes.urgency());
         let query = WaitFor { index: query.index, wait: query.wait };
         let mut fallback = self.fallback.changes();

@@ -30,7 +30,7 @@ pub struct LocalCheck {
     pub origin: Origin,
     /// The current level: passing, warning or critical.
     pub level: Level,
-    /// The text of the last result. Other members get it only on request, and only while the check fails.
+    /// The text of the last result. Other members get it only on request, and only if it is a failure.
     pub output: Arc<str>,
     /// When the check reached its current level, in milliseconds since the Unix epoch.
     pub since_ms: u64,
@@ -39,6 +39,20 @@ pub struct LocalCheck {
     /// How much longer the check must keep passing before it leaves the critical level. Set while the check is held
     /// down because it failed too often.
     pub held_down_for: Option<Duration>,
+    /// The last times that the check was critical, the oldest first. They are not saved.
+    pub earlier_failures: Arc<[EarlierFailure]>,
+}
+
+/// The most earlier failures that are kept of one check.
+const EARLIER_FAILURES_MAX: usize = 4;
+
+/// A time in which a check was critical.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct EarlierFailure {
+    /// Its beginning and its end, in milliseconds since the Unix epoch.
+    pub during_ms: (u64, u64),
+    /// The text of the result that has made the check critical.
+    pub output: Arc<str>,
 }
 
 /// A check with its definition and its current state.
@@ -59,6 +73,9 @@ pub(crate) struct CheckState {
     stall: Option<ProgramStall>,
     /// Whether it has been critical since the agent's start without having failed.
     is_pending: bool,
+    /// When a result has made it critical, and its text; `None` while it is not critical for that reason.
+    failure: Option<(u64, Arc<str>)>,
+    earlier_failures: Arc<[EarlierFailure]>,
 }
 
 /// The checked program accepts no connections, or sends no heartbeats.
@@ -78,6 +95,8 @@ impl CheckState {
             output = Arc::from(format!("checks of this kind are not run here: {what}"));
         }
         Self {
+            failure: None,
+            earlier_failures: Arc::default(),
             origin,
             serial,
             output,
@@ -103,9 +122,9 @@ impl CheckState {
             return Self::new(check, origin, serial, now, unix_ms);
         }
         let tracker = LevelTracker::with_level(&check, self.level());
-        let Self { output, since_ms, checked_ms, critical_since, is_pending, .. } = self;
+        let Self { output, since_ms, checked_ms, critical_since, is_pending, failure, earlier_failures, .. } = self;
         let new = Self::new(check, origin, serial, now, unix_ms);
-        Self { tracker, output, since_ms, checked_ms, critical_since, is_pending, ..new }
+        Self { tracker, output, since_ms, checked_ms, critical_since, is_pending, failure, earlier_failures, ..new }
     }
 
     /// Restores a saved check with its saved level. A TTL check gets its whole TTL again for the next report.
@@ -218,6 +237,7 @@ impl CheckState {
         if self.level() != level {
             self.since_ms = unix_ms;
         }
+        self.note_failure(unix_ms, outcome.level == Level::Critical);
         self.note_critical(now);
         // A hold can be longer than the time until the deregistration, and must not remove an instance that works.
         if update.remaining_hold.is_some() && outcome.level != Level::Critical {
@@ -272,6 +292,7 @@ impl CheckState {
             self.since_ms = unix_ms;
         }
         let was_pending = std::mem::take(&mut self.is_pending);
+        self.note_failure(unix_ms, true);
         self.note_critical(now);
         has_changed || was_pending
     }
@@ -330,6 +351,7 @@ impl CheckState {
             since_ms: self.since_ms,
             checked_ms: self.checked_ms,
             held_down_for: self.tracker.remaining_hold(now),
+            earlier_failures: Arc::clone(&self.earlier_failures),
         })
     }
 
@@ -337,6 +359,17 @@ impl CheckState {
         if *self.output != *output {
             self.output = Arc::from(output);
             *output_revision += 1;
+        }
+    }
+
+    /// Keeps the output that has made the check critical, for questions after its recovery.
+    fn note_failure(&mut self, unix_ms: u64, has_failed: bool) {
+        if self.level() == Level::Critical {
+            self.failure = self.failure.take().or_else(|| has_failed.then(|| (unix_ms, Arc::clone(&self.output))));
+        } else if let Some((began_ms, output)) = self.failure.take() {
+            let kept = &self.earlier_failures[self.earlier_failures.len().saturating_sub(EARLIER_FAILURES_MAX - 1)..];
+            let ended = EarlierFailure { during_ms: (began_ms, unix_ms), output };
+            self.earlier_failures = kept.iter().cloned().chain([ended]).collect();
         }
     }
 

@@ -3,6 +3,7 @@
 //! What they need of a running member, they get from [`AgentSeam`].
 
 pub use crate::blocking::timers::Timers;
+pub use crate::callers::{CALLS_WINDOW, CallRow, CallerReport, CallerSurvey, ServiceReaders, Watcher};
 pub use crate::driver::explanation::{Explanation, MemberFault, MissingStory};
 pub use crate::driver::name_counters::{COUNTED_NAMES_MAX, NameCounters, NamedCounts};
 pub use crate::driver::stats::MemberStats;

@@ -157,6 +157,7 @@
 )]
 
 pub mod blocking;
+mod callers;
 mod counter;
 mod driver;
 // The guide uses every feature.

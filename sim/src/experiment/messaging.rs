@@ -142,6 +142,28 @@ pub(super) fn large_query(world: &mut World, nodes: usize) -> Result<Vec<Measure
     ])
 }
 
+/// The callers' view at its worst: two queries to all members, one after the other, and each answer is as long as a
+/// member of a large cluster may make it.
+pub(super) fn callers_view(world: &mut World, nodes: usize) -> Result<Vec<Measurement>, String> {
+    let load = MessagingLoad { answer_bytes: Size(1_048), ..MessagingLoad::default() };
+    world.run_messaging_programs(load, MessageRetention::USUAL);
+    join(world, nodes)?;
+    world.run_for(Duration::from_secs(5));
+    for round in 0..2 {
+        world.act_messaging(0, MessagingAction::Query);
+        while world.messaging_figures().is_some_and(|figures| figures.queries.len() == round) {
+            world.run_for(PEAK_WINDOW);
+        }
+    }
+    world.settle_messaging()?;
+    let figures = world.messaging_figures().expect("the programs run");
+    Ok(vec![
+        Measurement { name: "view_ms", value: figures.queries.iter().sum::<Duration>().as_secs_f64() * 1_000.0 },
+        Measurement { name: "answers_timed_out", value: figures.answers_timed_out as f64 },
+        Measurement { name: "ejections", value: world.report_log().ejections() as f64 },
+    ])
+}
+
 fn datagrams_received(world: &World) -> Vec<u64> {
     world.running().map(|(_, node)| node.counters().datagrams_received).collect()
 }

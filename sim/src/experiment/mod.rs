@@ -236,6 +236,14 @@ pub const ALL: &[Experiment] = &[
         is_run_twice: false,
     },
     Experiment {
+        name: "callers-view",
+        about: "an agent asks all members about their calls, in two rounds: the time until it has all answers",
+        nodes: 100,
+        run: messaging::callers_view,
+        targets: &[worst("view_ms", 2_000.0), worst("answers_timed_out", 0.0), worst("ejections", 0.0)],
+        is_run_twice: false,
+    },
+    Experiment {
         name: "large-query",
         about: "one member asks all others, and each answers with 4 KiB: the time until it has all answers, and the \
                 most datagrams that any member gets within 10 ms",

@@ -61,8 +61,10 @@ TABLE = [
 
 
 def preference_table(preferences):
-    faults = [dataclasses.replace(fault, name=f"{name}-{fault.name}", preference=name) for name in preferences for fault in (BROKEN, HUNG)]
-    return [(fault, 4) for fault in faults]
+    return [
+        (dataclasses.replace(fault, name=f"{name}-{fault.name}", preference=name), 4)
+        for name, fault in itertools.product(preferences, [BROKEN, HUNG])
+    ]
 
 
 @dataclasses.dataclass

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, broadcast};
 use super::pace::Pace;
 use super::report_queues::{ReportQueue, ReportQueues};
 use crate::fallback::{Fallback, FallbackChanges};
-use tidings::internal::IdReader;
+use tidings::internal::{IdReader, ServiceReaders, Watcher};
 use tidings::registry::{EventStream, Lagged, Registry};
 use tidings_core::effect::{Event, Report};
 use tidings_core::view::scope::LookupScope;
@@ -35,6 +35,7 @@ type AbroadStream = broadcast::Receiver<Arc<[Arc<str>]>>;
 pub struct Changes {
     reader: ViewReader,
     own_id: IdReader,
+    readers: Arc<ServiceReaders>,
     log: Mutex<(EventStream, ChangeLog)>,
     /// Locked after `log`.
     report_queues: Mutex<ReportQueues>,
@@ -84,6 +85,7 @@ impl Changes {
         let changes = Arc::new(Self {
             reader: registry.reader().scoped(LookupScope::all()),
             own_id: registry.seam().id_reader(),
+            readers: Arc::clone(&registry.seam().service_counters().readers),
             log: Mutex::new((registry.events(), ChangeLog::default())),
             report_queues: Mutex::default(),
             subscribers: Mutex::default(),
@@ -111,7 +113,7 @@ impl Changes {
     /// The reports about one service from now on. Reports about others cost their reader nothing.
     pub fn reports_of(self: &Arc<Self>, service: &str) -> ServiceReports {
         let queue = self.read_log(|_| lock(&self.report_queues).open(service));
-        ServiceReports { queue, urgency: self.urgency() }
+        ServiceReports { queue, urgency: self.urgency(), _watcher: self.readers.watch(service) }
     }
 
     fn read_log<T>(&self, read: impl FnOnce(&ChangeLog) -> T) -> T {
@@ -135,8 +137,14 @@ impl Changes {
         let wake = Arc::new(Notify::new());
         subscribers.by_id.insert(id, Arc::clone(&wake));
         drop(subscribers);
-        let mut subscription =
-            Subscription { changes: Arc::clone(self), id, wake, topics: BTreeSet::new(), urgency: None };
+        let mut subscription = Subscription {
+            changes: Arc::clone(self),
+            id,
+            wake,
+            topics: BTreeSet::new(),
+            watchers: BTreeMap::new(),
+            urgency: None,
+        };
         subscription.set_topics(topics);
         subscription
     }
@@ -266,6 +274,7 @@ impl ChangedServices {
 pub struct ServiceReports {
     queue: ReportQueue,
     urgency: Urgency,
+    _watcher: Option<Watcher>,
 }
 
 impl ServiceReports {
@@ -287,6 +296,7 @@ pub struct Subscription {
     id: u64,
     wake: Arc<Notify>,
     topics: BTreeSet<Topic>,
+    watchers: BTreeMap<Topic, Watcher>,
     urgency: Option<Urgency>,
 }
 
@@ -296,6 +306,11 @@ impl Subscription {
         let mut subscribers = lock(&self.changes.subscribers);
         for topic in self.topics.difference(&topics) {
             subscribers.by_topic.remove(&(topic.clone(), self.id));
+            self.watchers.remove(topic);
+        }
+        for topic in topics.difference(&self.topics) {
+            let watcher = if let Topic::Service(name) = topic { self.changes.readers.watch(name) } else { None };
+            self.watchers.extend(watcher.map(|watcher| (topic.clone(), watcher)));
         }
         subscribers.by_topic.extend(topics.difference(&self.topics).map(|topic| (topic.clone(), self.id)));
         self.topics = topics;

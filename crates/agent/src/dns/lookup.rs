@@ -259,6 +259,7 @@ impl QueryContext<'_> {
         if !is_told {
             return LookupResult::NoData;
         }
+        services.iter().for_each(|service| self.zone.readers.count_lookup(service.name()));
         let mut instances = AnswerInstances::select(self, &self.region, services, tag, namespace);
         if self.region == LookupRegion::Failover && !instances.have_weight() {
             instances = self.in_first_region(lower).unwrap_or(instances);

@@ -98,6 +98,7 @@ impl DnsServer {
         let mut zone =
             DnsZone::new(config, registry.reader(), registry.seam().id_reader(), unix_seconds(), counts.clone());
         zone.pulse = Some(registry.seam().pulse().clone());
+        zone.readers = Arc::clone(&registry.seam().service_counters().readers);
         zone.rights = registry.seam().identity_state().map(|_| registry.seam().downgrade());
         let zone = Arc::new(zone);
         let measured = zone.config.orders_by_distance.then(|| registry.seam().downgrade());

@@ -22,7 +22,7 @@ use super::zone_ranks::ZoneRanks;
 use crate::catalog::regions::{UnknownRegion, region_named};
 use crate::catalog::summaries::{PartSummary, ServiceSummaries};
 use crate::services::ExternalNode;
-use tidings::internal::{IdReader, LoopPulse, WeakRegistry};
+use tidings::internal::{IdReader, LoopPulse, ServiceReaders, WeakRegistry};
 use tidings_core::identity::IdentityRight;
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Host;
@@ -214,6 +214,7 @@ pub(super) struct DnsZone {
     pub(super) pulse: Option<LoopPulse>,
     /// Knows the rights of members; `None` without identities.
     pub(super) rights: Option<WeakRegistry>,
+    pub(super) readers: Arc<ServiceReaders>,
     pub(super) selections: SelectionCache,
     pub(super) recursors: Recursors,
     abroad: SpellingsAbroad,
@@ -257,6 +258,7 @@ impl DnsZone {
             began,
             pulse: None,
             rights: None,
+            readers: Arc::default(),
             selections: SelectionCache::default(),
             abroad: SpellingsAbroad::default(),
             own,

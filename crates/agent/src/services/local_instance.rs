@@ -1,6 +1,7 @@
 //! What this agent tells about its own instances and checks. Other members do not see all of it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::{ExternalNode, LocalCheck, Maintenance, Origin};
 use crate::checks::Level;
@@ -50,17 +51,26 @@ impl LocalInstance {
     }
 }
 
-/// The checks that do not pass, each with its output and since when it has its level.
+/// The checks that do not pass, each with its output and since when it has its level, and the earlier failures of all.
 pub(super) fn failed_checks(checks: impl Iterator<Item = Arc<LocalCheck>>, now_ms: u64) -> Story {
-    let step = |local: Arc<LocalCheck>| {
-        let (check, output) = (&local.check, local.output.split_whitespace().collect::<Vec<_>>().join(" "));
-        let name = if check.name.is_empty() { check.kind.as_str() } else { &check.name };
-        let output = if local.checked_ms.is_none() && output.is_empty() { "it has no result yet" } else { &output };
-        let held = local.held_down_for.map(|span| format!("; it failed often, and must pass for {span:.0?} more"));
-        let what = format!("its check {name:?} turned {}: {output}{}", local.level, held.unwrap_or_default());
-        StoryStep { ago_ms: now_ms.saturating_sub(local.since_ms), what }
-    };
-    let mut steps: Vec<_> = checks.filter(|local| local.level != Level::Passing).map(step).collect();
+    let one_line = |output: &str| output.split_whitespace().collect::<Vec<_>>().join(" ");
+    let mut steps = Vec::new();
+    for local in checks {
+        let name = if local.check.name.is_empty() { local.check.kind.as_str() } else { &local.check.name };
+        for earlier in local.earlier_failures.iter() {
+            let (began_ms, ended_ms) = earlier.during_ms;
+            let lasted = Duration::from_millis(ended_ms.saturating_sub(began_ms));
+            let what = format!("its check {name:?} was critical for {lasted:.0?}: {}", one_line(&earlier.output));
+            steps.push(StoryStep { ago_ms: now_ms.saturating_sub(began_ms), what });
+        }
+        if local.level != Level::Passing {
+            let output = one_line(&local.output);
+            let output = if local.checked_ms.is_none() && output.is_empty() { "it has no result yet" } else { &output };
+            let held = local.held_down_for.map(|span| format!("; it failed often, and must pass for {span:.0?} more"));
+            let what = format!("its check {name:?} turned {}: {output}{}", local.level, held.unwrap_or_default());
+            steps.push(StoryStep { ago_ms: now_ms.saturating_sub(local.since_ms), what });
+        }
+    }
     steps.sort_by_key(|step| std::cmp::Reverse(step.ago_ms));
     Story { steps, confirmed_by: Vec::new() }
 }

@@ -44,6 +44,9 @@ pub struct InstanceJson {
     /// by it, and otherwise by the weight of the record.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scaled_weight: Option<u32>,
+    /// The zone of the instance if its record has none: that of its member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inherited_zone: Option<String>,
     /// Present for a shared instance without a lease, which does not depend on its member: its zone, which may be
     /// empty.
     #[serde(skip_serializing_if = "Option::is_none")]

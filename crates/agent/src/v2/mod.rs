@@ -6,6 +6,7 @@
 //! - Each response also has `schema_version`, which is added when it is sent.
 
 mod agent;
+mod callers;
 mod errors;
 mod events;
 mod explanation;
@@ -21,6 +22,7 @@ mod sources;
 mod withheld;
 
 pub use self::agent::*;
+pub use self::callers::*;
 pub use self::errors::*;
 pub use self::events::*;
 pub use self::explanation::*;

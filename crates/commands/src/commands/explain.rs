@@ -1,13 +1,15 @@
-//! The commands that say why something is in its state, and what has happened.
+//! `tidings explain`: why a member, an instance or a service is in its state.
 
 use serde_json::json;
 use tidings_core::sources::SourceKind;
 
 use super::answer::Answer;
+use super::callers::{avoidance, callers_of};
+use super::history::{history_of, step_line};
 use super::http::{AgentClient, percent_encoded};
 use super::outages::outage_name;
 use super::read::{member_result, service_path};
-use super::show::{age, member_state};
+use super::show::member_state;
 use super::situation::network_lines;
 use super::troubles::{address_trouble, size_trouble};
 use super::{Common, Screen};
@@ -15,8 +17,8 @@ use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
 use crate::output::{Output, table};
 use tidings_agent_runtime::v2::{
-    CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstanceJson, InstancesJson, ServiceJson,
-    SourcesJson, WithheldJson,
+    CauseJson, ExplanationJson, InstanceExplanationJson, InstanceJson, InstancesJson, ServiceJson, SourcesJson,
+    WithheldJson,
 };
 
 /// Maximum number of instances that are explained, and of events that are shown, for one name.
@@ -30,16 +32,6 @@ pub struct ExplainArgs {
 
     /// A member's name or id, an instance's id, or a service, which stands for its instances that are not healthy
     name: String,
-}
-
-/// Show what has happened to members, instances and services since the agent started.
-#[derive(Debug, clap::Args)]
-pub struct HistoryArgs {
-    #[command(flatten)]
-    common: Common,
-
-    /// Show only events of this service
-    service: Option<String>,
 }
 
 pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), CliFailure> {
@@ -194,25 +186,49 @@ async fn explain_regions(api: &AgentClient, screen: &Screen<'_>, name: &str) -> 
 async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
     let InstancesJson { instances: mut found, .. } = api.read("/v2/instances?namespace=*").await?;
     found.retain(|one| one.record.id.as_str() == name || *one.record.service == *name);
+    // An agent of 0.1.6 cannot ask the callers.
+    let callers = match found.first() {
+        Some(first) => callers_of(api, Some(&first.record.service)).await.ok(),
+        None => None,
+    };
+    let called = |one: &InstanceJson| {
+        let mut all = callers.iter().flat_map(|callers| &callers.instances);
+        all.find(|called| called.count.member_id == one.member_id && called.count.instance == one.record.id.as_str())
+    };
     if found.len() > 1 && screen.is_table() {
-        let called = found.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
-        let (all, verb) = (found.len(), if called == 1 { "gets" } else { "get" });
-        let healthy = found.iter().filter(|one| one.healthy).count();
-        screen.line(title_line(&format!("{name}: {called} of {all} instances {verb} calls; healthy: {healthy}"))).await;
+        let with_calls = found.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
+        let (all, verb) = (found.len(), if with_calls == 1 { "gets" } else { "get" });
+        let healthy = found.iter().filter(|one| one.healthy && !called(one).is_some_and(|it| it.is_avoided)).count();
+        screen
+            .line(title_line(&format!("{name}: {with_calls} of {all} instances {verb} calls; healthy: {healthy}")))
+            .await;
     }
-    let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0;
+    for keys in callers.iter().flat_map(|callers| &callers.keys_without_owner).filter(|_| screen.is_table()) {
+        screen.line(title_line(&format!("{} has keys without an owner: {}", keys.service, keys.reason))).await;
+    }
+    let is_ejected = |one: &InstanceJson| called(one).is_some_and(|called| called.ejected_by > 0);
+    let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0 || is_ejected(one);
     if found.iter().any(is_in_trouble) {
         found.retain(is_in_trouble);
     }
     for one in found.iter().take(EXPLAINED_MAX) {
         let id = one.record.id.as_str();
         let path = format!("/v2/members/{}/instances/{}/explain", one.member_id, percent_encoded(id));
-        let answer: Answer<InstanceExplanationJson> = api.read(&path).await?;
-        let calls = InstanceCalls::of_json(&answer.instance).words();
+        let mut answer: Answer<InstanceExplanationJson> = api.read(&path).await?;
+        if let Some(called) = called(one) {
+            answer.json["callers"] = json!(called);
+        }
+        let calls = match called(one) {
+            Some(called) if called.is_avoided => "is not healthy: it is listed as healthy, but its callers avoid it",
+            _ => InstanceCalls::of_json(&answer.instance).words(),
+        };
         let namespace =
             one.record.namespace.as_ref().map(|name| format!("; only callers in the namespace {name} find it"));
         let title = format!("{id} at {} {calls}{}", one.record.address, namespace.unwrap_or_default());
         show(screen, title, &answer, &answer.cause).await?;
+        if let Some(called) = called(one).filter(|_| screen.is_table()) {
+            screen.line(format!("Callers: {}", table::printable(&avoidance(called)))).await;
+        }
     }
     if found.len() > EXPLAINED_MAX && screen.is_table() {
         screen.line(format!("and {} more; tidings get lists all", found.len() - EXPLAINED_MAX)).await;
@@ -241,32 +257,4 @@ async fn show<T>(screen: &Screen<'_>, title: String, answer: &Answer<T>, cause: 
 
 fn title_line(title: &str) -> String {
     format!("{}{}\x1b[0m", table::BOLD, table::printable(title))
-}
-
-/// A sentence with its age. A table would cut it off at the width of the terminal.
-fn step_line(ago_ms: u64, what: &str) -> String {
-    format!("{:>8} ago  {}", age(ago_ms), table::printable(what))
-}
-
-pub(super) async fn history(args: HistoryArgs, output: &Output) -> Result<(), CliFailure> {
-    let (api, screen) = args.common.open(output)?;
-    let service = args.service.unwrap_or_default();
-    let answer = history_of(&api, &service).await?;
-    if !screen.is_table() {
-        return screen.show_data(&answer.json, answer.json_list("events")).await;
-    }
-    if answer.events.is_empty() && !service.is_empty() {
-        screen.line(format!("no events of a service {service:?} are kept; without a name, all events are shown")).await;
-    }
-    let mut events = vec![(answer.complete_since_ms, "(the list is complete from here on)")];
-    events.extend(answer.events.iter().map(|event| (event.at_ms, event.text.as_str())));
-    events.sort_by_key(|(at_ms, _)| *at_ms);
-    for (at_ms, text) in events {
-        screen.line(step_line(answer.now_ms.saturating_sub(at_ms), text)).await;
-    }
-    Ok(())
-}
-
-async fn history_of(api: &AgentClient, service: &str) -> Result<Answer<HistoryJson>, CliFailure> {
-    api.read(&format!("/v2/history?service={}", percent_encoded(service))).await
 }

@@ -1,6 +1,7 @@
 //! Commands that send requests to a running agent. They do not run a member themselves.
 
 mod answer;
+mod callers;
 mod debug;
 mod diff;
 mod doctor;
@@ -9,6 +10,7 @@ mod explain;
 mod filter;
 #[cfg(test)]
 mod fixture;
+mod history;
 mod http;
 mod instance_request;
 mod keys;
@@ -61,7 +63,8 @@ pub enum ClientCommand {
     Members(read::MembersArgs),
     Sources(sources::SourcesArgs),
     Explain(explain::ExplainArgs),
-    History(explain::HistoryArgs),
+    History(history::HistoryArgs),
+    Callers(callers::CallersArgs),
     Doctor(doctor::DoctorArgs),
     Top(top::TopArgs),
     Watch(watch::WatchArgs),
@@ -115,7 +118,8 @@ async fn dispatch(command: ClientCommand, output: &Output) -> Result<(), CliFail
         ClientCommand::Watch(args) => watch::watch(args, output).await,
         ClientCommand::Registrations(args) => read::registrations(args, output).await,
         ClientCommand::Explain(args) => explain::explain(args, output).await,
-        ClientCommand::History(args) => explain::history(args, output).await,
+        ClientCommand::History(args) => history::run(args, output).await,
+        ClientCommand::Callers(args) => callers::run(args, output).await,
         ClientCommand::Events(args) => read::events(args, output).await,
         ClientCommand::Values(args) => messaging::values::run(args, output).await,
         ClientCommand::Publish(args) => messaging::messages::publish(args, output).await,

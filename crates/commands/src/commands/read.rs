@@ -207,7 +207,7 @@ pub(super) const INSTANCES: &[Column<InstanceJson>] = &[
     column("VERSION", |row| optional(row.record.version.as_ref())),
     column("WEIGHT", |row| plain(row.record.weight)),
     column("TAGS", |row| plain(joined(&row.record.tags, ","))),
-    wide("ZONE", |row| optional(row.record.zone.as_ref())),
+    wide("ZONE", |row| optional(row.record.zone.as_deref().or(row.inherited_zone.as_deref()))),
     wide("PROTOCOL", |row| optional(row.record.protocol.as_ref())),
     wide("META", |row| plain(joined(row.record.meta.iter().map(|(key, value)| format!("{key}={value}")), ","))),
 ];

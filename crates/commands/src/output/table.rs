@@ -54,6 +54,7 @@ pub fn render(shown: &ShownView, notice: Option<&str>, width: usize, height: usi
             "VERSION",
             "WEIGHT",
             "TAGS",
+            "ZONE",
         ];
         lines.extend(table(&heads, &instance_rows(shown), width));
     }
@@ -185,6 +186,7 @@ fn instance_rows(shown: &ShownView) -> Vec<Vec<Cell>> {
             (instance.version.as_deref().unwrap_or_default().to_owned(), ""),
             (instance.weight.to_string(), ""),
             (instance.tags.iter().map(|tag| &**tag).collect::<Vec<_>>().join(","), ""),
+            (offered.zone.clone(), ""),
         ]
     })
     .collect()
@@ -361,6 +363,7 @@ mod tests {
                 kept: None,
                 service: Arc::from("web"),
                 instances: vec![ShownInstance {
+                    zone: String::new(),
                     member: Arc::from("node-2"),
                     member_id: format!("{:016x}", 2),
                     member_state: MemberState::Down,

@@ -77,6 +77,9 @@ pub struct ShownInstance {
     #[serde(flatten, serialize_with = "as_call_keys")]
     pub calls: InstanceCalls,
     pub record: Arc<Instance>,
+    /// That of the record, or else that of its member.
+    #[serde(skip)]
+    pub zone: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origin: Option<Arc<Origin>>,
 }
@@ -159,6 +162,7 @@ impl ShownService {
             healthy: one.is_healthy(),
             calls: InstanceCalls::of_entry((one, verdict)),
             record: one.instance.unpack(),
+            zone: tidings::select::zone_of(&one.unpack()).to_owned(),
             origin: one.instance.origin(),
         });
         Self {

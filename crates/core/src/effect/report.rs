@@ -47,14 +47,15 @@ pub enum Report {
 }
 
 impl Report {
-    /// Whether an instance has only changed a detail, such as its weight: it served before, and serves under the same
-    /// names and at the same address now.
+    /// Whether an instance has only changed a detail, such as its metadata: it served before, and serves now with the
+    /// same names, address, version and weight.
     pub fn is_detail(&self) -> bool {
         let Self::Changed { before, instance, .. } = self else { return false };
         before.is_serving()
             && instance.is_serving()
             && before.names() == instance.names()
             && before.has_same_address(instance)
+            && before.has_same_version_and_weight(instance)
     }
 
     /// Whether programs get this as an [`Event`].

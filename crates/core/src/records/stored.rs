@@ -8,7 +8,7 @@ use crate::records::{Instance, InstanceStatus, Key, Origin, RecordContent, Versi
 use crate::time::Time;
 use crate::wire::{
     BodyRef, InstanceNames, Proof, Record, content_hash, decode_content, decode_outline, encode_instance,
-    encoded_address, has_same_known_fields, instance_names, is_import, with_stale_mark,
+    encoded_address, encoded_version_and_weight, has_same_known_fields, instance_names, is_import, with_stale_mark,
 };
 
 /// One version of a record. It never changes.
@@ -301,6 +301,16 @@ impl PackedInstance {
     /// Whether both are the same stored record. Other records may still be equal.
     pub fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// Whether both have the same version and weight. Packed instances are not decoded for it.
+    #[doc(hidden)]
+    pub fn has_same_version_and_weight(&self, other: &Self) -> bool {
+        if let Some((ours, theirs)) = self.0.packed_bytes().zip(other.0.packed_bytes()) {
+            return encoded_version_and_weight(ours).eq(encoded_version_and_weight(theirs));
+        }
+        let (ours, theirs) = (self.unpack(), other.unpack());
+        (&ours.version, ours.weight) == (&theirs.version, theirs.weight)
     }
 
     /// Whether both have the same address. Packed instances are not decoded for it.

@@ -32,7 +32,7 @@ pub use lists::Instances;
 pub use machine::{CallerMachine, OwnMachine};
 pub use packed_entry::PackedEntry;
 pub use reader::{LookupError, Members, ViewControl, ViewReader};
-pub use selections::{CallCounters, Chooser, SelectionCounts};
+pub use selections::{CallCounters, CallTally, Chooser, RecentCalls, SelectionCounts};
 pub use snapshot::{Diff, KeepReason, Service, ServiceInstance, UnhealthyReason};
 pub use status::{Status, StopReason};
 pub use writer::{Sizes, View};

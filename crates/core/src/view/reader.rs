@@ -10,7 +10,7 @@ use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 
 use super::directory::{DirectoryShard, ServiceDirectory, ServiceSlot};
 use super::failover::FailoverDirectory;
-use super::selections::{CallCounters, Chooser, Choosers, SelectionCounts};
+use super::selections::{CallCounters, Chooser, Choosers, RecentCalls, SelectionCounts};
 use super::snapshot::Service;
 use super::status::{JOINING, STOPPED, Status, StatusCell, StopReason};
 use crate::effect::Partition;
@@ -352,6 +352,12 @@ impl ViewReader {
     #[doc(hidden)]
     pub fn selections(&self) -> SelectionCounts {
         self.shared.choosers.selections()
+    }
+
+    /// The recent calls of all choosers to this service or to all, and whether every chooser could tell.
+    #[doc(hidden)]
+    pub fn recent_calls(&self, service: Option<&str>) -> (RecentCalls, bool) {
+        self.shared.choosers.recent_calls(service)
     }
 
     /// The instances of this member to which any chooser has open calls; `None` if one cannot tell just now.

@@ -19,8 +19,22 @@ pub struct CallCounters {
     pub ejections: NameCounters<&'static str>,
 }
 
-/// How often each instance was chosen, by service, load-balancing algorithm and instance id.
-pub type SelectionCounts = BTreeMap<(Arc<str>, Arc<str>, Key), u64>;
+/// How often each instance was chosen, by service, load-balancing algorithm, instance id and the name of its member.
+pub type SelectionCounts = BTreeMap<(Arc<str>, Arc<str>, Key, Arc<str>), u64>;
+
+/// The recent calls to each instance, by service, member and instance id.
+pub type RecentCalls = BTreeMap<(Arc<str>, NodeId, Key), CallTally>;
+
+/// The recent calls of one member to one instance.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct CallTally {
+    /// The attempts that the instance got.
+    pub calls: u64,
+    /// Those that failed, or that the caller gave up after a wait.
+    pub failed: u64,
+    /// Whether the instance is ejected, or keeps failing although it cannot be ejected.
+    pub is_ejected: bool,
+}
 
 /// Chooses among the instances of services, and counts its choices.
 pub trait Chooser: std::fmt::Debug + Send + Sync {
@@ -32,6 +46,11 @@ pub trait Chooser: std::fmt::Debug + Send + Sync {
     /// it cannot tell just now.
     fn with_open_calls(&self, _owner: NodeId) -> Option<Vec<Key>> {
         Some(Vec::new())
+    }
+
+    /// Adds the recent calls to this service, or to all. It must not wait: `false` means that it cannot tell just now.
+    fn add_recent_calls(&self, _service: Option<&str>, _calls: &mut RecentCalls) -> bool {
+        true
     }
 
     /// Whether any call to an instance that it has chosen is not over.
@@ -79,6 +98,14 @@ impl Choosers {
         Some(ids)
     }
 
+    pub(super) fn recent_calls(&self, service: Option<&str>) -> (RecentCalls, bool) {
+        let (mut calls, mut is_whole) = (RecentCalls::new(), true);
+        for chooser in self.lock().live.iter().filter_map(Weak::upgrade) {
+            is_whole &= chooser.add_recent_calls(service, &mut calls);
+        }
+        (calls, is_whole)
+    }
+
     pub(super) fn register<C: Chooser + 'static>(&self, chooser: &Arc<C>) {
         let chooser: Weak<C> = Arc::downgrade(chooser);
         self.lock().live.push(chooser);
@@ -99,10 +126,9 @@ impl Choosers {
         }
         let mut chosen = SelectionCounts::new();
         chooser.add_to(&mut chosen);
-        for ((service, algorithm, instance), count) in chosen {
-            let mut key = (service, algorithm, instance);
+        for (mut key, count) in chosen {
             if choosers.retired.len() >= RETIRED_MAX && !choosers.retired.contains_key(&key) {
-                key.2 = Key::member();
+                (key.2, key.3) = (Key::member(), Arc::default());
             }
             *choosers.retired.entry(key).or_default() += count;
         }

@@ -72,7 +72,8 @@ pub(crate) use record::VERSION_MAX;
 pub(crate) use record::{BodyRef, OWN_VERSION_MAX, content_hash};
 pub use record::{PROOF_BYTES_MAX, Proof, Record, RecordBody};
 pub(crate) use record_content::{
-    InstanceNames, decode_outline, encoded_address, has_same_known_fields, instance_names, is_import, with_stale_mark,
+    InstanceNames, decode_outline, encoded_address, encoded_version_and_weight, has_same_known_fields, instance_names,
+    is_import, with_stale_mark,
 };
 pub use record_content::{decode_content, encode_instance, encode_member};
 pub(crate) use recording::{

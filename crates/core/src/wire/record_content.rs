@@ -305,6 +305,12 @@ pub(crate) fn encoded_address(content: &[u8]) -> Option<&[u8]> {
     std::iter::from_fn(|| next_field(&mut rest).ok()).find_map(|(tag, value)| (tag == 2).then_some(value))
 }
 
+/// Finds the encoded version and weight in the content of an instance's record. It allocates nothing.
+pub(crate) fn encoded_version_and_weight(content: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
+    let mut rest = content.get(1..).unwrap_or_default();
+    std::iter::from_fn(move || next_field(&mut rest).ok()).filter(|(tag, _)| matches!(tag, 4 | 9))
+}
+
 /// Whether two valid instances are encoded alike, apart from the fields of newer versions. It allocates nothing.
 pub(crate) fn has_same_known_fields(one: &[u8], other: &[u8]) -> bool {
     fn known_fields(content: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {

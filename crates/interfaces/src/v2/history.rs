@@ -9,7 +9,7 @@ use axum::response::Response;
 
 use super::V2Api;
 use super::json::ok;
-use super::past_events::{KeptEvent, PastEventWriter};
+use super::past_events::{KeptEvent, PastEventWriter, WEIGHT_CHANGED};
 use super::types::HistoryJson;
 use crate::state::HttpState;
 use tidings::internal::operator::NotedChange;
@@ -24,7 +24,7 @@ use tidings_core::membership::MemberState;
 use tidings_core::view::ViewReader;
 
 /// Maximum number of kept events about single members and instances. As many are kept about whole services and the
-/// network, so that a flood of the first kind does not push them out.
+/// network, and as many about weights, so that a flood of one kind does not push the others out.
 const PAST_EVENTS_MAX: usize = 1_000;
 
 /// Events are taken at once this often in a row, and then once in [`TAKE_EVERY`], which spares a thread most wake-ups.
@@ -39,8 +39,8 @@ pub(super) struct KeptEvents(Arc<Mutex<EventQueues>>);
 
 #[derive(Default)]
 struct EventQueues {
-    /// The minor events, and the major ones.
-    queues: [VecDeque<KeptEvent>; 2],
+    /// The minor events, the major ones, and the changes of weights.
+    queues: [VecDeque<KeptEvent>; 3],
     count: u64,
     /// No event since this time is missing, in milliseconds since the Unix epoch.
     complete_since_ms: u64,
@@ -102,7 +102,8 @@ impl KeptEvents {
         let kept = &mut *self.lock();
         kept.count += 1;
         (event.event.number, event.event.at_ms) = (kept.count, unix_ms());
-        let queue = &mut kept.queues[usize::from(event.is_major())];
+        let kind = if event.event.event == WEIGHT_CHANGED { 2 } else { usize::from(event.is_major()) };
+        let queue = &mut kept.queues[kind];
         if queue.len() == PAST_EVENTS_MAX
             && let Some(dropped) = queue.pop_front()
         {
@@ -159,6 +160,6 @@ mod tests {
         let kept = KeptEvents::default();
         kept.add(KeptEvent::new("service_lost", ""));
         (0..=PAST_EVENTS_MAX).for_each(|_| kept.add(KeptEvent::new("member_joined", "")));
-        assert_eq!(kept.lock().queues.each_ref().map(VecDeque::len), [PAST_EVENTS_MAX, 1]);
+        assert_eq!(kept.lock().queues.each_ref().map(VecDeque::len), [PAST_EVENTS_MAX, 1, 0]);
     }
 }

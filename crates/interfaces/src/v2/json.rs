@@ -86,7 +86,7 @@ pub(super) fn member_told_apart(http: &HttpState, member: &Member) -> MemberJson
 }
 
 pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {
-    let offered = listed.one;
+    let (offered, zone) = (listed.one, tidings::select::zone_of(listed.one));
     InstanceJson {
         member: Arc::clone(&offered.member.name),
         member_id: offered.member.peer.id.to_string(),
@@ -97,7 +97,8 @@ pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> Ins
         kept: offered.is_kept(),
         gets_calls: Some(listed.gets_calls),
         scaled_weight: offered.instance.unscaled_weight().map(|_| offered.instance.weight),
-        entry_zone: is_entry(&offered.instance).then(|| tidings::select::zone_of(offered).to_owned()),
+        inherited_zone: (offered.instance.zone.is_none() && !zone.is_empty()).then(|| zone.to_owned()),
+        entry_zone: is_entry(&offered.instance).then(|| zone.to_owned()),
         origin: offered.instance.origin.clone(),
         record: record(&offered.instance),
     }

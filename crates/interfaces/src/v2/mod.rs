@@ -1,6 +1,7 @@
 //! `/v2`, the native API. `routes` lists its operations, and `types` has their bodies.
 
 mod address_mismatches;
+mod callers;
 mod connected;
 mod digest;
 mod earlier_stats;
@@ -89,6 +90,7 @@ pub(super) struct V2Api {
     summaries: Arc<ServiceSummaries<types::ServiceSummaryJson>>,
     instance_texts: Arc<InstanceMemo<Arc<[u8]>>>,
     kept_events: history::KeptEvents,
+    recent_surveys: Arc<callers::RecentSurveys>,
     earlier_stats: earlier_stats::EarlierStats,
     open_queries: Arc<messaging::OpenQueries>,
     followed_topics: Arc<messaging::FollowedTopics>,
@@ -132,6 +134,7 @@ impl V2Api {
             summaries,
             instance_texts: Arc::default(),
             shared_view: Arc::default(),
+            recent_surveys: Arc::default(),
             followed_topics: Arc::default(),
         }
     }

@@ -58,6 +58,12 @@ pub(super) const AFTER: Parameter = Parameter {
     schema: || json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX }),
 };
 
+pub(super) const CALLERS_OF: Parameter = Parameter {
+    name: "service",
+    description: "The service, in all namespaces and groups. Without it, only the instances that a caller has ejected.",
+    schema: || json!({ "type": "string" }),
+};
+
 pub(super) const HISTORY_OF: Parameter =
     Parameter { name: "service", description: "Only events of this service.", schema: || json!({ "type": "string" }) };
 

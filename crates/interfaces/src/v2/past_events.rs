@@ -19,6 +19,8 @@ use tidings_core::records::{Instance, InstanceSet, InstanceStatus, Key, PackedIn
 use tidings_core::sources::Origin;
 use tidings_core::view::{Status, ViewReader};
 
+pub(super) const WEIGHT_CHANGED: &str = "instance_weight_changed";
+
 /// An event of the history. Most are pushed out before a client asks for them, so their instances stay packed.
 pub(super) struct KeptEvent {
     /// Its text lacks the subject if there is an `instance`.
@@ -266,6 +268,11 @@ impl PastEventWriter {
         let member = self.members.entry(owner).or_insert_with(stand_in);
         let old = member.instances.replace(instance.clone());
         let before = old.as_ref().map(|old| member.why_is_out(old));
+        if let Some(old) = old.as_ref().filter(|old| !old.has_same_version_and_weight(instance)) {
+            for event in changed_fields(&old.unpack(), &instance.unpack()) {
+                self.write_instance(event, owner, instance, 0);
+            }
+        }
         if let Some(old) = old.filter(|old| !old.has_same_address(instance)) {
             let what = format!("has moved from {} to {}", old.unpack().address, instance.unpack().address);
             self.write_instance(KeptEvent::new("instance_moved", what), owner, instance, 0);
@@ -376,6 +383,15 @@ impl PastEventWriter {
         let events = [event].into_iter().chain(of_service);
         self.written.extend(events.map(|event| KeptEvent { instance: Some(named.clone()), ..event }));
     }
+}
+
+fn changed_fields(before: &Instance, now: &Instance) -> impl Iterator<Item = KeptEvent> + use<> {
+    let effect = if now.weight == 0 { ", so it gets no calls" } else { "" };
+    let weight = || format!("has changed its weight from {} to {}{effect}", before.weight, now.weight);
+    let [old, new] = [before, now].map(|instance| instance.version.as_deref().unwrap_or("none"));
+    let version = || format!("has changed its version from {old} to {new}");
+    let weight = (before.weight != now.weight).then(|| KeptEvent::new(WEIGHT_CHANGED, weight()));
+    weight.into_iter().chain((old != new).then(|| KeptEvent::new("instance_version_changed", version())))
 }
 
 /// Whether an operator has taken the instance out.

@@ -277,7 +277,8 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
 const UNHASHED_MEMBER_KEYS: &[&str] = &["evidence_ms", "is_self", "tags", "restarting", "ended", "identity"];
 
 /// The same for an instance.
-const UNHASHED_INSTANCE_KEYS: &[&str] = &["evidence_ms", "kept", "gets_calls", "origin", "entry_zone", "scaled_weight"];
+const UNHASHED_INSTANCE_KEYS: &[&str] =
+    &["evidence_ms", "kept", "gets_calls", "origin", "entry_zone", "scaled_weight", "inherited_zone"];
 
 /// A fingerprint that is equal at members with the same view. Gives each instance to `show`, in an order that is the
 /// same at every member.

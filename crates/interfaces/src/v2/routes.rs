@@ -124,6 +124,15 @@ fn reads() -> Vec<Operation> {
             .about("history", "The events that the agent has kept since its start.")
             .with(&[AFTER, HISTORY_OF])
             .answers::<HistoryJson>(),
+        Operation::new(Method::GET, "/v2/callers", super::callers::callers)
+            .about("callers", "Who has called a service in the last minutes, and with what result.")
+            .details(
+                "The agent asks all members, which takes up to 3 s if some are silent. Status 403 if the policy does \
+                 not give it the topic `tidings/callers`.",
+            )
+            .with(&[CALLERS_OF])
+            .answers::<CallersJson>()
+            .fails(&[403]),
         Operation::new(Method::GET, "/v2/rtt", read::rtt)
             .about("rtt", "The round-trip times from this member to the others, where it has probed them.")
             .answers::<RttsJson>(),

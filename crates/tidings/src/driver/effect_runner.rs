@@ -18,6 +18,7 @@ use super::key_exchange::KeyExchange;
 use super::saved_members::MemberAddresses;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
+use crate::callers;
 use crate::driver::explanation::{Explanation, MissingStory};
 use crate::driver::operator;
 use crate::driver::stats::{DriverStats, HealthStats, MemberStats, WorkStats};
@@ -613,8 +614,10 @@ impl EffectRunner {
         self.publish_reports();
         // A reply to a query of this member itself is a further event.
         while !self.output.messaging.is_empty() {
-            let events = std::mem::take(&mut self.output.messaging);
-            for reply in self.shared.router.route(self.unrouted_since, events, self.node.values()) {
+            let mut events = std::mem::take(&mut self.output.messaging);
+            let mut replies = callers::answer_questions(&mut events, &self.shared);
+            replies.extend(self.shared.router.route(self.unrouted_since, events, self.node.values()));
+            for reply in replies {
                 let _ = self.handle_unpublished(reply.into());
                 self.publish_reports();
             }

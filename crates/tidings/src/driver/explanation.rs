@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
+use super::check_failures::CheckFailures;
 use super::operator::AuditLog;
 use crate::net::streams::Streams;
 use tidings_core::detector::Rtt;
@@ -265,15 +266,22 @@ pub(crate) struct Stories {
     /// Set by an agent, which knows the checks of its instances.
     pub(crate) of_instances: OnceLock<Box<InstanceStory>>,
     pub(crate) audit_log: AuditLog,
+    pub(super) check_failures: CheckFailures,
 }
 
 impl Stories {
     pub(crate) fn new() -> Self {
-        Self { permits: Semaphore::new(STORIES_AT_ONCE), of_instances: OnceLock::new(), audit_log: AuditLog::default() }
+        Self {
+            permits: Semaphore::new(STORIES_AT_ONCE),
+            of_instances: OnceLock::new(),
+            audit_log: AuditLog::default(),
+            check_failures: CheckFailures::default(),
+        }
     }
 
     pub(crate) fn of_instance(&self, id: &str) -> Story {
         let mut story = self.of_instances.get().map(|tell| tell(id)).unwrap_or_default();
+        story.steps.extend(self.check_failures.steps_of(id));
         story.steps.extend(self.audit_log.steps_of(id));
         story.steps.sort_by_key(|step| std::cmp::Reverse(step.ago_ms));
         story

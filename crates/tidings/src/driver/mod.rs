@@ -1,6 +1,7 @@
 //! Runs one live member on a thread of its own. Each turn of its loop waits for input, reads the socket until it is
 //! empty, and then handles timers. The node gets its clock and its random numbers only from this driver.
 
+mod check_failures;
 mod check_runner;
 mod check_status;
 mod command;

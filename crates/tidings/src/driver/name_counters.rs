@@ -1,9 +1,13 @@
 //! The counters that a member keeps by service.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 pub use tidings_core::name_counters::{COUNTED_NAMES_MAX, NameCounters, NamedCounts};
 use tidings_core::records::check_name;
+
+use crate::callers::ServiceReaders;
 
 /// The counters that a member keeps by service.
 #[derive(Default, Debug)]
@@ -14,6 +18,10 @@ pub struct ServiceCounters {
     pub discoveries: NameCounters<()>,
     /// Lookups of services that have no instance.
     pub discoveries_unknown: AtomicU64,
+    /// The recent lookups, and the watchers.
+    pub readers: Arc<ServiceReaders>,
+    /// The service of each `KeyWatch`, and its number of keys.
+    key_watches: Mutex<Vec<(Arc<str>, Weak<AtomicU64>)>>,
 }
 
 impl ServiceCounters {
@@ -28,13 +36,30 @@ impl ServiceCounters {
             true => self.discoveries.count(service, ()),
             false => drop(self.discoveries_unknown.fetch_add(1, Ordering::Relaxed)),
         }
+        self.readers.count_lookup(service);
+    }
+
+    /// A gauge of owned keys, which counts for as long as it is kept.
+    pub(crate) fn add_key_watch(&self, service: &str) -> Arc<AtomicU64> {
+        let (mut watches, keys) = (self.key_watches.lock().unwrap_or_else(PoisonError::into_inner), Arc::default());
+        watches.retain(|(_, keys)| keys.strong_count() > 0);
+        watches.push((service.into(), Arc::downgrade(&keys)));
+        keys
+    }
+
+    pub(crate) fn owned_keys(&self) -> BTreeMap<Arc<str>, u64> {
+        let mut owned = BTreeMap::new();
+        for (service, keys) in self.key_watches.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+            if let Some(keys) = keys.upgrade() {
+                *owned.entry(Arc::clone(service)).or_default() += keys.load(Ordering::Relaxed);
+            }
+        }
+        owned
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
 
     #[test]

@@ -75,7 +75,7 @@ impl ProgramInstances {
         let is_free = |own: &OwnInstances| own.get(&id).is_none_or(|before| !before.is_claimed);
         let next = self.with_own(|own| is_free(own).then(|| own.successor(stated, OwnerKind::Program, serial)));
         self.put(next.ok_or(RegistrationRefusal::IdInUse)?, effects)?;
-        self.checks.remove(&id);
+        self.end_check(&id);
         Ok(())
     }
 
@@ -97,7 +97,7 @@ impl ProgramInstances {
     ) {
         let Some(own) = self.claimed_by(serial, id) else { return self.unpublished.extend(done.zip(Some(Ok(())))) };
         let result = if own.is_withdrawn { Ok(()) } else { effects.handle_unpublished(Input::Withdraw(id.clone())) };
-        self.checks.remove(id);
+        self.end_check(id);
         let is_limited = matches!(result, Err(InputError::TooManyChanges { .. }));
         let mark = self.with_own(|own| {
             own.remove(id);
@@ -178,6 +178,9 @@ impl ProgramInstances {
         effects: &mut EffectRunner,
     ) {
         let Some(check) = self.checks.get_mut(id).filter(|check| check.serial == serial) else { return };
+        if check.is_failing() != outcome.is_err() {
+            self.shared.stories.check_failures.note_change(id, outcome);
+        }
         check.note(id, outcome);
         let (status, counter) = match outcome {
             Ok(()) => (InstanceStatus::Passing, &mut effects.stats.checks_passed),
@@ -222,6 +225,12 @@ impl ProgramInstances {
         }
         if self.runtime == RuntimeProgress::StallAnnounced && self.view_seen != self.shared.reader.published() {
             self.publish_runtime(effects);
+        }
+    }
+
+    fn end_check(&mut self, id: &Key) {
+        if self.checks.remove(id).is_some_and(|check| check.is_failing()) {
+            self.shared.stories.check_failures.note_change(id, &Ok(()));
         }
     }
 

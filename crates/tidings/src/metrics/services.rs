@@ -36,7 +36,7 @@ const WITHOUT_WEIGHT: MetricFamily = MetricFamily::new(
 const SELECTIONS: MetricFamily = MetricFamily::new(
     MetricKind::Counter,
     "load_balancer_selections",
-    "Instances that pickers of this program chose for calls; above a limit, without the label instance.",
+    "Instances that pickers of this program chose for calls; above a limit, without the labels instance and member.",
 );
 const LEFT_OUT: MetricFamily = MetricFamily::new(
     MetricKind::Counter,
@@ -58,6 +58,9 @@ const EJECTIONS: MetricFamily = MetricFamily::new(
     "load_balancer_ejections",
     "Times that pickers of this program ejected an instance, by cause.",
 );
+
+const OWNED_KEYS: MetricFamily =
+    MetricFamily::new(MetricKind::Gauge, "tidings_owned_keys", "Keys that this program owns as a sharded worker.");
 
 /// Writes the families.
 pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSeries<'_>) {
@@ -88,6 +91,11 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSer
     let CallCounters { retries, ejections } = ViewControl(&reader).call_counters();
     write_by_service(page, RETRIES, "kind", retries);
     write_by_service(page, EJECTIONS, "cause", ejections);
+    page.family(OWNED_KEYS);
+    for (service, keys) in registry.seam().service_counters().owned_keys() {
+        page.series(&[("service_name", &service)], keys as f64);
+    }
+
     page.family(LEFT_OUT);
     let own = [
         ("service_registrations_total", registrations.left_out()),
@@ -136,14 +144,17 @@ fn by_status(service: &Service) -> BTreeMap<&'static str, u32> {
 /// Writes how often instances were chosen. Returns the number of instances without a series of their own.
 fn write_selections(page: &mut MetricsPage, selections: &SelectionCounts) -> usize {
     if selections.len() <= SELECTIONS_SHOWN_MAX {
-        for ((service, algorithm, instance), count) in selections {
-            let labels = [("service_name", &**service), ("algorithm", algorithm), ("instance", instance.as_str())];
-            page.series(&labels, *count as f64);
+        for ((service, algorithm, id, member), count) in selections {
+            let of_instance = [("instance", id.as_str()), ("member", member)];
+            page.series(
+                &[[("service_name", &**service), ("algorithm", algorithm)], of_instance].concat(),
+                *count as f64,
+            );
         }
         return 0;
     }
     let mut sums: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-    for ((service, algorithm, _), count) in selections {
+    for ((service, algorithm, ..), count) in selections {
         *sums.entry((service, algorithm)).or_default() += count;
     }
     for ((service, algorithm), count) in sums {
@@ -178,7 +189,8 @@ mod tests {
 
     #[test]
     fn above_the_limit_selections_are_told_without_their_instances() {
-        let key = |n: usize| (Arc::from("web"), Arc::from("ewma"), Key::from(format!("web-{n}").as_str()));
+        let key =
+            |n: usize| (Arc::from("web"), Arc::from("ewma"), Key::from(format!("web-{n}").as_str()), Arc::from("a"));
         let few: SelectionCounts = (0..SELECTIONS_SHOWN_MAX).map(|n| (key(n), 1)).collect();
         let mut page = MetricsPage::new(MetricsFormat::Text);
         page.family(SELECTIONS);

@@ -44,8 +44,8 @@ impl AgentSeam<'_> {
         self.driver().request(|done| DriverCommand::Explain(id, done)).await
     }
 
-    /// Asks the agent of an instance for its failed checks and their output. This takes a second at most. The story is
-    /// empty if no check fails, or if the instance has none.
+    /// Asks the member of an instance for the present and the latest failures of its checks, with their output. This
+    /// takes a second at most.
     ///
     /// # Errors
     /// The local member stopped. The inner error says why the agent did not answer.

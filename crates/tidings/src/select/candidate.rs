@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use super::call_window::CallWindow;
 use super::eject::{Cause, Ejector};
 use super::failing::{FailedKeys, FailureScore};
 use super::hash::{decay, instance_hash, pair_hash};
@@ -235,11 +236,23 @@ pub(super) struct CallStats {
     pub(super) healthy_since: AtomicU64,
     /// The instance's current weight in smooth weighted round robin, an `i64`.
     pub(super) round_robin_weight: AtomicU64,
+    pub(super) window: CallWindow,
+    /// The name of the instance's member.
+    pub(super) member: Arc<str>,
+    /// `None` only in tests.
+    pub(super) id: Option<Key>,
 }
 
 impl CallStats {
     /// Enough bits for 16 million pending calls to one instance, more than a process has memory for.
     const PENDING_BITS: u32 = 24;
+
+    pub(super) fn of(offered: &ServiceInstance, now: Time) -> Self {
+        let (member, id) = (Arc::clone(&offered.member.name), Some(offered.instance.id.clone()));
+        let stats = Self { member, id, ..Self::default() };
+        stats.window.advance(0, now);
+        stats
+    }
 
     pub(super) fn begin_call(&self) {
         self.calls.fetch_add(1 | 1 << Self::PENDING_BITS, Relaxed);

@@ -18,7 +18,12 @@ use super::candidate::{CallStats, Candidate, LATENCY_DECAY_NANOS};
 use super::failing::ProbeTurns;
 use super::hang::{COMPARE_EVERY, CallWait};
 use super::outcome::Outcome;
+use crate::NODE_LOG;
+use tidings_core::records::Key;
 use tidings_core::time::Time;
+
+/// How many ejections of one tier get a line of their own in each [`Ejection::interval`].
+const LOGGED_PER_INTERVAL: u64 = 5;
 
 /// Settings of ejection: when an instance is ejected, for how long, and how many instances at most.
 ///
@@ -291,6 +296,8 @@ struct EjectionCounters {
     probes: AtomicU64,
     returned: AtomicU64,
     cancelled: AtomicU64,
+    /// The ejections of this interval.
+    since_sweep: AtomicU64,
 }
 
 /// Counters of a picker's ejections, since the picker was created.
@@ -336,7 +343,7 @@ impl Ejector {
     }
 
     pub(super) fn stats(&self) -> EjectionStats {
-        let EjectionCounters { ejected, prevented: spared, probes, returned, cancelled } = &self.counters;
+        let EjectionCounters { ejected, prevented: spared, probes, returned, cancelled, .. } = &self.counters;
         EjectionStats {
             ejected_now: self.ejected.load(Relaxed),
             for_failures: ejected[Cause::Failures as usize].load(Relaxed),
@@ -455,6 +462,7 @@ impl Ejector {
     #[cold]
     fn record_failure(&self, candidate: &Candidate, outcome: Outcome, wait: CallWait) {
         let vitals = &candidate.call_stats;
+        vitals.window.count_failure();
         // A failure changes the latency only if it was slower than usual. Otherwise an instance that fails quickly
         // would look fast and attract calls. Before the first success the usual latency is unknown, so failures do not
         // change it.
@@ -564,6 +572,19 @@ impl Ejector {
         self.counters.ejected[cause as usize].fetch_add(1, Relaxed);
         ViewControl(&self.view).call_counters().ejections.count(&self.service, cause.label());
         self.count(&watched);
+        drop(watched);
+        if self.counters.since_sweep.fetch_add(1, Relaxed) < LOGGED_PER_INTERVAL {
+            let (service, instance) = (&*self.service, vitals.id.as_ref().map(Key::as_str));
+            tracing::info!(target: NODE_LOG, service, instance, member = &*vitals.member,
+                "this caller ejects an instance for {span:?}, because of {cause}");
+        }
+    }
+
+    fn log_omitted_ejections(&self) {
+        let omitted = self.counters.since_sweep.swap(0, Relaxed).saturating_sub(LOGGED_PER_INTERVAL);
+        if omitted > 0 {
+            tracing::info!(target: NODE_LOG, service = &*self.service, "{omitted} further ejections were not logged");
+        }
     }
 
     /// An ejected instance may work again while all others fail. It then gets a probe soon, and that probe's failure
@@ -632,10 +653,12 @@ impl Ejector {
         if self.next_sweep.compare_exchange(due, next, Relaxed, Relaxed).is_err() {
             return;
         }
+        self.log_omitted_ejections();
         let forgiven_before = now.as_nanos().saturating_sub(self.settings.interval.as_nanos() as u64);
         let watched = self.watched().clone();
         let mut rated = Vec::with_capacity(watched.len());
         for vitals in &watched {
+            vitals.window.advance(vitals.picked(), now);
             let tally = vitals.interval_counts.swap(0, Relaxed);
             let (succeeded, all) = (tally >> 32, tally & u64::from(u32::MAX));
             if vitals.is_ejected() {

@@ -22,6 +22,7 @@
 mod adjust;
 pub mod balance;
 pub(crate) mod call;
+pub(crate) mod call_window;
 mod candidate;
 mod candidate_set;
 pub mod chain;

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::candidate::Candidate;
 use super::clock::Clock;
 use super::eject::Admission;
-use super::hang::CallWait;
+use super::hang::{COMPARE_EVERY, CallWait};
 use super::outcome::Outcome;
 use super::tier::Choice;
 use tidings_core::records::{Endpoint, Instance};
@@ -120,6 +120,9 @@ impl Pick {
     fn record_wait(&self, now: Time) {
         let vitals = &self.candidate.call_stats;
         if !self.is_hedged {
+            if now.since(self.started) >= COMPARE_EVERY {
+                vitals.window.count_failure();
+            }
             self.candidate.ejector.judge_wait(vitals, self.wait_until(now));
         }
         vitals.record_wait(self.started, now);

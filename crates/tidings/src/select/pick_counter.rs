@@ -3,13 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError, Weak};
 
 use super::balance::Balancer;
 use super::candidate::{CallStats, InstanceRef};
+use super::clock::Clock;
+use super::eject::Ejector;
 use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, Key};
-use tidings_core::view::{Chooser, SelectionCounts};
+use tidings_core::view::{Chooser, RecentCalls, SelectionCounts};
 
 /// Maximum number of removed instances for which a picker keeps separate pick counts. The picks of all further ones are
 /// added up under an empty id.
@@ -29,7 +31,7 @@ pub(super) struct KnownInstance {
 #[derive(Default, Debug)]
 pub(super) struct PickedInstances {
     pub(super) known: KnownInstances,
-    gone: BTreeMap<Key, u64>,
+    gone: BTreeMap<(Key, Arc<str>), u64>,
 }
 
 impl PickedInstances {
@@ -37,9 +39,10 @@ impl PickedInstances {
     pub(super) fn keep_counts(&mut self, gone: KnownInstances) {
         for (place, memory) in gone {
             let picked = memory.call_stats.picked();
-            let has_room = self.gone.len() < GONE_MAX || self.gone.contains_key(&place.id);
+            let name = (place.id, Arc::clone(&memory.call_stats.member));
+            let has_room = self.gone.len() < GONE_MAX || self.gone.contains_key(&name);
             if picked > 0 {
-                *self.gone.entry(if has_room { place.id } else { Key::member() }).or_default() += picked;
+                *self.gone.entry(if has_room { name } else { (Key::member(), Arc::default()) }).or_default() += picked;
             }
         }
     }
@@ -50,12 +53,29 @@ impl PickedInstances {
 pub(super) struct PickCounter {
     service: Arc<str>,
     algorithm: OnceLock<Arc<str>>,
+    clock: Clock,
+    /// It knows when an instance keeps failing.
+    ejector: Mutex<Weak<Ejector>>,
     pub(super) instances: Mutex<PickedInstances>,
 }
 
 impl PickCounter {
-    pub(super) fn new(service: &Arc<str>) -> Arc<Self> {
-        Arc::new(Self { service: Arc::clone(service), algorithm: OnceLock::new(), instances: Mutex::default() })
+    pub(super) fn new(service: &Arc<str>, clock: Clock) -> Arc<Self> {
+        let (service, algorithm) = (Arc::clone(service), OnceLock::new());
+        Arc::new(Self { service, algorithm, clock, ejector: Mutex::default(), instances: Mutex::default() })
+    }
+
+    pub(super) fn set_ejector(&self, ejector: &Arc<Ejector>) {
+        *self.ejector.lock().unwrap_or_else(PoisonError::into_inner) = Arc::downgrade(ejector);
+    }
+
+    /// `None` while another thread changes the known instances.
+    fn try_lock_instances(&self) -> Option<MutexGuard<'_, PickedInstances>> {
+        match self.instances.try_lock() {
+            Ok(instances) => Some(instances),
+            Err(TryLockError::Poisoned(poisoned)) => Some(poisoned.into_inner()),
+            Err(TryLockError::WouldBlock) => None,
+        }
     }
 
     /// Stores the name of the balancer. Returns `true` the first time.
@@ -74,23 +94,36 @@ impl Chooser for PickCounter {
     fn add_to(&self, selections: &mut SelectionCounts) {
         let Some(algorithm) = self.algorithm.get() else { return };
         let book = self.lock_instances();
-        let known = book.known.iter().map(|(place, memory)| (&place.id, memory.call_stats.picked()));
-        for (id, picked) in known.chain(book.gone.iter().map(|(id, picked)| (id, *picked))).filter(|(_, n)| *n > 0) {
-            let key = (Arc::clone(&self.service), Arc::clone(algorithm), id.clone());
+        let known =
+            book.known.iter().map(|(place, one)| ((&place.id, &one.call_stats.member), one.call_stats.picked()));
+        let gone = book.gone.iter().map(|((id, member), picked)| ((id, member), *picked));
+        for ((id, member), picked) in known.chain(gone).filter(|(_, picked)| *picked > 0) {
+            let key = (Arc::clone(&self.service), Arc::clone(algorithm), id.clone(), Arc::clone(member));
             *selections.entry(key).or_default() += picked;
         }
     }
 
     fn with_open_calls(&self, owner: NodeId) -> Option<Vec<Key>> {
-        let instances = match self.instances.try_lock() {
-            Ok(instances) => instances,
-            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
-            Err(TryLockError::WouldBlock) => return None,
-        };
+        let instances = self.try_lock_instances()?;
         let first = InstanceRef { owner, epoch: 0, id: Key::member() };
         let of_owner = instances.known.range(first..).take_while(|(instance, _)| instance.owner == owner);
         let open = of_owner.filter(|(_, known)| known.call_stats.pending() > 0);
         Some(open.map(|(instance, _)| instance.id.clone()).collect())
+    }
+
+    fn add_recent_calls(&self, service: Option<&str>, all: &mut RecentCalls) -> bool {
+        let ejector = self.ejector.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
+        let Some(ejector) = ejector.filter(|_| service.is_none_or(|name| *name == *self.service)) else { return true };
+        let (Some(instances), now) = (self.try_lock_instances(), self.clock.now()) else { return false };
+        for (place, KnownInstance { call_stats, .. }) in &instances.known {
+            let [calls, failed] = call_stats.window.recent(call_stats.picked(), now);
+            if calls > 0 {
+                let tally = all.entry((Arc::clone(&self.service), place.owner, place.id.clone())).or_default();
+                (tally.calls, tally.failed) = (tally.calls + calls, tally.failed + failed);
+                tally.is_ejected |= ejector.is_failing(call_stats);
+            }
+        }
+        true
     }
 
     fn has_open_calls(&self) -> bool {
@@ -139,7 +172,7 @@ mod tests {
 
     fn told(memory: &InMemory) -> Vec<(String, String, u64)> {
         let all = memory.reader().selections();
-        all.into_iter().map(|((_, how, id), count)| (how.to_string(), id.to_string(), count)).collect()
+        all.into_iter().map(|((_, how, id, _), count)| (how.to_string(), id.to_string(), count)).collect()
     }
 
     #[test]

@@ -12,7 +12,7 @@ use arc_swap::{ArcSwap, Guard};
 use self::keyed::KeyRouting;
 use super::balance::{Balancer, Ewma, SlowStart, Subset};
 use super::call::{ANY_CALL, Call};
-use super::candidate::{Candidate, InstanceRef};
+use super::candidate::{CallStats, Candidate, InstanceRef};
 use super::candidate_set::{CandidateSet, ServiceSnapshot};
 use super::clock::Clock;
 use super::eject::{Admission, Ejection, EjectionStats, Ejector};
@@ -128,7 +128,8 @@ impl Picker {
         let balancer = Box::new(Ewma::default());
         let seed = seed_for(service);
         let name = Arc::from(service);
-        let pick_counter = PickCounter::new(&name);
+        let clock = Clock::start();
+        let pick_counter = PickCounter::new(&name, clock);
         let ejector = Arc::new(Ejector::new(Ejection::default(), reader.clone(), Arc::clone(&name)));
         Self {
             selector: Selector::new().within(reader.scope()),
@@ -138,7 +139,7 @@ impl Picker {
             own_zone: None,
             keys: KeyRouting::default(),
             slow_start: None,
-            clock: Clock::start(),
+            clock,
             seed,
             random: AtomicU64::new(seed),
             candidate_set: ArcSwap::from_pointee(CandidateSet::empty(balancer, &ejector)),
@@ -220,7 +221,7 @@ impl Picker {
             subset: self.subset,
             own_zone: self.own_zone.clone(),
             keys: self.keys.unused(),
-            pick_counter: PickCounter::new(&self.name),
+            pick_counter: PickCounter::new(&self.name, self.clock),
         }
     }
 
@@ -390,6 +391,7 @@ impl Picker {
         // This must happen before the known instances are locked. Readers of the pick counts lock the list of choosers
         // first, and then the known instances of each chooser. In the other order, two threads could wait for each
         // other for ever.
+        self.pick_counter.set_ejector(&self.ejector);
         if self.pick_counter.set_algorithm(&*self.candidate_set.load().first().balancer) {
             ViewControl(&self.reader).register_chooser(&self.pick_counter);
         }
@@ -434,7 +436,8 @@ impl Picker {
             let is_healthy = offered.is_healthy();
             let was = before.remove(entry.key());
             let became_healthy = is_healthy && !is_first && !was.as_ref().is_some_and(|was| was.is_healthy);
-            let vitals = was.as_ref().map_or_else(Arc::default, |was| Arc::clone(&was.call_stats));
+            let vitals =
+                was.as_ref().map_or_else(|| Arc::new(CallStats::of(offered, now)), |was| Arc::clone(&was.call_stats));
             if became_healthy {
                 vitals.healthy_since.store(now.as_nanos().max(1), Relaxed);
             }

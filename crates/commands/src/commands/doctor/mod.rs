@@ -1,5 +1,6 @@
 //! `tidings doctor` reports problems that one agent can see.
 
+mod callers;
 mod counters;
 mod decisions;
 mod identities;
@@ -19,6 +20,7 @@ use serde_json::{Value, json};
 use tidings_core::identity::IdentityMode;
 use tokio::time::Instant;
 
+use self::callers::about_callers;
 use self::counters::{about_certificates, about_stats};
 use self::decisions::{DecisionComparison, compare_decisions};
 use self::identities::{RULES_COMPARED_WITHIN, about_identities, about_spread_of_rules};
@@ -222,6 +224,7 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
     examine(&mut report, api, "services", EVERY_SERVICE, &[about_services, about_gone_services, about_failover])
         .await?;
+    examine(&mut report, api, "callers", "/v2/callers", &[about_callers]).await?;
     examine(&mut report, api, "sources", "/v2/sources", &[about_sources]).await?;
     if report.has_large_records {
         report.say(Grade::Skipped, "addresses", "to read all instances would double the agent's memory", "");
@@ -273,9 +276,9 @@ async fn examine<T: DeserializeOwned>(
 ) -> Result<(), CliFailure> {
     match api.read(path).await {
         Ok(answer) => rules.iter().for_each(|rule| rule(report, &answer)),
-        // If the agent refuses a request, the token has no rights, and the command ends. A refused request for the keys
-        // does not end it, because this request needs more rights than the others.
-        Err(failure) if failure.exit == Exit::Refused && check != "keys" => return Err(failure),
+        // If the agent refuses a request, the token has no rights, and the command ends. The keys need more rights than
+        // the others, and a policy may forbid the question to the callers.
+        Err(failure) if failure.exit == Exit::Refused && !["keys", "callers"].contains(&check) => return Err(failure),
         Err(failure) => report.skip(check, &failure),
     }
     Ok(())

@@ -60,6 +60,7 @@ impl Picker {
         if call.has_tried(token) {
             return Err(self.exhausted(call, 1));
         }
+        candidate.ejector.sweep_if_due(now);
         let choice = Choice { call, now, source, seed: self.seed, random: 0, slow_start: None };
         Ok(self.begin(candidate, Admission::Admitted, &choice))
     }

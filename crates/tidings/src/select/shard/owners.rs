@@ -50,6 +50,18 @@ impl KeyOwners {
         }
     }
 
+    /// Why some keys of the service have no owner, by what its healthy workers say; `None` if all have one.
+    pub fn trouble_of(service: &Service) -> Option<PickError> {
+        let notices: Vec<_> = service.healthy().iter().filter_map(WorkerNotice::of).collect();
+        let name = service.name().to_string();
+        let has_majority =
+            |one: &WorkerNotice| notices.iter().any(|other| other.selector == one.selector && !other.lacks_majority);
+        match notices.iter().find(|one| one.lacks_majority && !has_majority(one)).and_then(|one| one.majority_of) {
+            Some(workers) => Some(PickError::NoMajority { name, workers }),
+            None => notices.iter().any(|one| !one.waits_for.is_empty()).then_some(PickError::OwnerAway { name }),
+        }
+    }
+
     /// The owner of a key; `None` if no worker is healthy.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use super::notice::NoticePublisher;
@@ -29,6 +30,8 @@ pub struct KeyWatch<K> {
     /// For timers, which the program's runtime may lack.
     driver: WeakDriverHandle,
     notices: NoticePublisher,
+    /// The number of keys, for the metrics.
+    gauge: Arc<AtomicU64>,
     abstention: Option<Abstention>,
     /// The decision for which the owned keys are current.
     applied: Option<Result<Shards, Abstention>>,
@@ -47,6 +50,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
             shared: Arc::clone(registry.driver().shared()),
             driver: registry.driver().downgrade(),
             notices: NoticePublisher::new(registry.driver().downgrade()),
+            gauge: registry.seam().service_counters().add_key_watch(service),
             abstention: None,
             applied: None,
         }
@@ -108,10 +112,12 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
     /// member although it was given join targets other than itself. When the member stops, it loses its last keys.
     /// After that, this returns `None`.
     pub async fn next(&mut self) -> Option<KeyChanges<K>> {
-        match self.next_while_running().await {
+        let moved = match self.next_while_running().await {
             Ok(moved) => Some(moved),
             Err(_) => Some(self.owned.give_up()).filter(|moved| !moved.is_empty()),
-        }
+        };
+        self.gauge.store(self.held().len() as u64, Relaxed);
+        moved
     }
 
     /// The keys that belong to the member, as of the last result of [`next`](Self::next).

@@ -1,0 +1,12 @@
+//! The callers' view: an agent asks all members whom they have called, and with what result. Each member answers by
+//! itself. Nothing is sent until an agent asks.
+
+mod readers;
+mod report;
+mod survey;
+
+pub use self::readers::{ServiceReaders, Watcher};
+pub(crate) use self::report::answer_questions;
+pub use self::report::{CallRow, CallerReport};
+pub use self::survey::CallerSurvey;
+pub use crate::select::call_window::CALLS_WINDOW;
