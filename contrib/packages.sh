@@ -4,7 +4,7 @@
 #
 #   contrib/packages.sh DIRECTORY
 #
-# Needs Rust, Python 3.11 with venv, Node.js 20.18, Java 17 and Maven, or newer ones. The wheel and the tarball need
+# Needs Rust, Python 3.15 with venv, Node.js 26, Java 25 and Maven, or newer ones. The wheel and the tarball need
 # about the glibc of the system that builds them, so releases are built on Debian 12.
 set -euo pipefail
 

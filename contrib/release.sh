@@ -5,7 +5,7 @@
 #
 #   contrib/release.sh
 #
-# Needs Debian or Ubuntu with Rust 1.90, gcc, git, jq, python3, umoci and xz, and a checkout without changes. Takes 15
+# Needs Debian or Ubuntu with Rust 1.100, gcc, git, jq, python3, umoci and xz, and a checkout without changes. Takes 15
 # to 25 minutes on two cores.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -14,7 +14,7 @@ concurrency:
 
 env:
   # A new release of Rust brings new lints, which must not fail a change that has nothing to do with them.
-  RUSTUP_TOOLCHAIN: 1.95.0
+  RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:
   linux:
@@ -29,6 +29,16 @@ jobs:
       - name: Install Rust
         run: |
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: Swatinem/rust-cache@v2
         with:
           cache-on-failure: true

@@ -16,7 +16,7 @@ jobs:
         machine: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.machine }}
     # The wheel and the npm tarball need about the glibc that they are built with.
-    container: rust:1.95.0-bookworm
+    container: rust:1.100.1-bookworm
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
@@ -24,11 +24,17 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
+      # Debian's own Python and Java are too old.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: languages
+          create-args: --channel conda-forge python=3.15 pip openjdk=25 maven
       - name: Install the tools
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends default-jdk-headless jq maven python3-venv umoci xz-utils
+          apt-get install --yes --no-install-recommends jq umoci xz-utils
+          echo "$MAMBA_ROOT_PREFIX/envs/languages/bin" >>"$GITHUB_PATH"
           git config --global --add safe.directory "$PWD"
       - name: Compare the tag with the version
         if: github.event_name == 'push'

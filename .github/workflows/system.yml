@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 env:
-  RUSTUP_TOOLCHAIN: 1.95.0
+  RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:
   system:
@@ -27,16 +27,20 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
+      # Debian's own Python, Java and Go are too old.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          environment-name: languages
+          create-args: --channel conda-forge python=3.15 pip openjdk=25 maven go=1.27
       # The tests need root, namespaces and Debian's packages. Some mount overlays, which needs a volume for /tmp.
       - name: Run the tests in Debian
         run: |
           docker run --rm --privileged --volume "$PWD:/tidings" --volume /tmp --workdir /tidings \
+            --volume "$MAMBA_ROOT_PREFIX:$MAMBA_ROOT_PREFIX" --env LANGUAGES="$MAMBA_ROOT_PREFIX/envs/languages" \
             --volume "$(dirname "$(command -v node)")/..:/node:ro" "rust:$RUSTUP_TOOLCHAIN-bookworm" bash -euc '
-              PATH="/node/bin:$PATH"
+              PATH="/node/bin:$LANGUAGES/bin:$PATH"
               apt-get update
-              apt-get install --yes --no-install-recommends python3-dev python3-venv
-              rustup toolchain install --profile minimal "$(grep ^rust-version.= Cargo.toml | tr -cd 0-9.)"
               git config --global --add safe.directory "*"
               .ci/full --release ${{ matrix.kind }}'
       - uses: actions/upload-artifact@v4

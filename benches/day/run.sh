@@ -3,7 +3,7 @@
 #
 #   benches/day/run.sh [--write] [--only tidings|consul]
 #
-# Needs root, Linux and Python 3.11, and takes seven minutes after the build. The logs stay in target/day. These
+# Needs root, Linux and Python 3.15, and takes seven minutes after the build. The logs stay in target/day. These
 # variables name programs that are built already:
 #
 #   DAY_TIDINGS   the tidings command

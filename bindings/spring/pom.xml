@@ -15,8 +15,8 @@
 
   <properties>
     <boot.version>3.5.16</boot.version>
-    <cloud.version>4.3.0</cloud.version>
-    <maven.compiler.release>17</maven.compiler.release>
+    <cloud.version>4.3.3</cloud.version>
+    <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <maven.test.skip>true</maven.test.skip>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -62,11 +62,11 @@
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.1</version>
+        <version>3.16.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.4</version>
+        <version>3.6.1</version>
       </plugin>
     </plugins>
   </build>

@@ -20,7 +20,7 @@ fn the_history_has_weights_versions_and_times_of_day() {
     shown(&http, &["weight", "w", "0"]);
     until_line(&http, &["history", "web"], &["has changed its version from 1 to 2"]);
     until_line(&http, &["history", "web"], &["has changed its weight from 1 to 0, so it gets no calls"]);
-    until_line(&http, &["get", "web"], &["h:1", "weight 0", "eu-1"]);
+    until_line(&http, &["get", "web", "-o", "wide"], &["h:1", "weight 0", "eu-1"]);
 
     let at_ms = get(&http, "/v2/history?service=web")["events"][0]["at_ms"].as_u64().unwrap();
     let in_zone = output(tidings_at(&http, &["history", "web"]).env("TZ", "XXX-3")).1;

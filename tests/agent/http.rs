@@ -631,7 +631,7 @@ async fn picks_are_counted_by_service_algorithm_and_instance() {
     let _web = soon(a.registry.register(web(80).with_id("web-1"))).await.unwrap();
     let picker = tidings::select::Picker::new(a.registry.reader(), "web");
     (0..3).for_each(|_| picker.pick().expect("it is healthy").finish(tidings::select::Outcome::Succeeded));
-    let series = "load_balancer_selections_total{service_name=\"web\",algorithm=\"ewma\",instance=\"web-1\"}";
+    let series = r#"load_balancer_selections_total{service_name="web",algorithm="ewma",instance="web-1",member="a"}"#;
     assert_eq!(value(&a.get("/metrics").await.text(), series), 3.0);
     drop(picker);
     assert_eq!(value(&a.get("/metrics").await.text(), series), 3.0, "a counter never decreases");
@@ -1255,7 +1255,7 @@ async fn over_https(agent: &Agent, trusted: &Pair, path: &str) -> Option<String>
 
     let mut roots = rustls::RootCertStore::empty();
     roots.add(trusted.cert.der().clone()).unwrap();
-    let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
+    let provider = std::sync::Arc::new(tidings::internal::tls::ring_algorithms());
     let client = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()

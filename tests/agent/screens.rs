@@ -14,7 +14,8 @@ fn shown(http: &str, arguments: &[&str]) -> String {
 #[track_caller]
 pub(crate) fn until_line(http: &str, arguments: &[&str], words: &[&str]) {
     let has_all = |line: &str| words.iter().all(|word| line.contains(word));
-    eventually(&format!("{arguments:?} says {words:?}"), || shown(http, arguments).lines().any(has_all));
+    let is_shown = || shown(http, arguments).lines().any(has_all);
+    tokio::task::block_in_place(|| eventually(&format!("{arguments:?} says {words:?}"), is_shown));
 }
 
 fn get(http: &str, path: &str) -> Value {

@@ -339,12 +339,15 @@ fn a_template_that_needs_too_much_memory_gives_an_error() {
         "{% set n = namespace(s='x') %}{% for _ in range(64) %}{% set n.s = n.s ~ n.s %}{% endfor %}",
         "{% set s = cluster[0] * 99999999 %}{{ [s, s, s, s] | join | length }}",
         "{{ ([cluster] * 99999999) | list | length }}",
-        "{{ 'x\ny' | indent(99999999999) }}",
     ] {
         std::fs::write(folder.path("in.j2"), template).expect("it can be written");
         let (code, _, stderr) = folder.run(&["--once"]);
         assert!(code == Some(1) && stderr.contains("in.j2: the template needs more than 256 MiB"), "{stderr}");
     }
+    // The engine counts this filter's work before it allocates.
+    std::fs::write(folder.path("in.j2"), "{{ 'x\ny' | indent(99999999999) }}").expect("it can be written");
+    let (code, _, stderr) = folder.run(&["--once"]);
+    assert!(code == Some(1) && stderr.contains("in.j2:2: engine ran out of fuel"), "{stderr}");
 }
 
 #[test]

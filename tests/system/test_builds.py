@@ -21,11 +21,6 @@ def test_a_package_compiles_with_at_most_one_feature(package, feature):
     run("cargo", "check", "--locked", "--quiet", "--package", package, "--no-default-features", "--features", feature)
 
 
-@pytest.mark.step("oldest-rust")
-def test_the_oldest_rust_compiles_the_workspace():
-    run(".ci/oldest-rust")
-
-
 @pytest.mark.step("rustdoc")
 def test_the_api_documentation_has_no_warning():
     doc = ["cargo", "doc", "--locked", "--no-deps", "--all-features", "--workspace"]

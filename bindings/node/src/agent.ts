@@ -18,7 +18,7 @@ export type ByNameAgent<Agent> = Agent & {
   with(options: CallOptions): ByNameAgent<Agent>;
 };
 
-/** The hooks of an agent, which the types of Node.js 20 lack. */
+/** The hooks of an agent, as Node.js calls them. */
 interface AgentHooks {
   createConnection(options: https.RequestOptions, callback: unknown): Duplex;
   keepSocketAlive(socket: Duplex): boolean;

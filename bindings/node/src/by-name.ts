@@ -9,7 +9,6 @@ import { instanceAgent } from "./instance-agent.js";
 import { warnOfUnknown } from "./log.js";
 import type { Member } from "./member.js";
 import { serviceNames, type NameOptions, type ServiceNames } from "./names.js";
-import { withSingleLength } from "./request.js";
 import { undici } from "./undici.js";
 
 export interface ByNameOptions extends NameOptions {
@@ -69,13 +68,12 @@ class ByName extends undici.Dispatcher {
     return new ByName(this.routes, { ...this.marks, ...more });
   }
 
-  override dispatch(given: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
+  override dispatch(request: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
     const { serviceOf, agent, others } = this.routes;
-    const request = withSingleLength(given);
     const origin = new URL(request.origin ?? "");
     const service = origin.port === "" && serviceOf(origin.hostname);
     if (!service) return others.dispatch(request, handler);
-    void new Exchange(undici.withOldMethods(handler)).send({ service, origin, request, marks: this.marks, agent });
+    void new Exchange(undici.withNewMethods(handler)).send({ service, origin, request, marks: this.marks, agent });
     return true;
   }
 

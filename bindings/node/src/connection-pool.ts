@@ -87,7 +87,7 @@ export class Connection {
   ) {
     this.#user = user;
     socket.once(connectEvent(pool), () => this.#user?.onConnect(socket));
-    socket.on("data", (chunk) => this.#onData(chunk));
+    socket.on("data", (chunk: Buffer) => this.#onData(chunk));
     socket.on("timeout", () => (this.#user ? this.#user.onTimeout() : this.destroy()));
     socket.on("error", (error) => this.#onEnd(error));
     socket.on("end", () => this.#onEnd());

@@ -10,6 +10,8 @@ import { bodyOf, headersOf, type RequestBody } from "./request.js";
 import type { Service } from "./service.js";
 
 type Handler = Dispatcher.DispatchHandler;
+type Controller = Dispatcher.DispatchController;
+type Headers = Parameters<NonNullable<Handler["onResponseEnd"]>>[1];
 
 interface NamedRequest {
   service: Service;
@@ -25,16 +27,22 @@ const WRONG_REQUEST = new Set(["UND_ERR_INVALID_ARG", "UND_ERR_REQ_CONTENT_LENGT
 /** The connection of a response that is held back pauses after this. */
 const HELD_BYTES_MAX = 64 * 1024;
 
-/** @internal A request with all its attempts. Its handler has undici's older methods. */
-export class Exchange {
+/** @internal A request with all its attempts. To its handler, it is the controller of one request. */
+export class Exchange implements Controller {
+  aborted = false;
+  paused = false;
+  reason: Error | null = null;
+  rawHeaders: Controller["rawHeaders"];
+  rawTrailers: Controller["rawTrailers"];
   #call: RetriedCall<DispatchedAttempt> | undefined;
+  #last: DispatchedAttempt | undefined;
   #hasEnded = false;
 
   constructor(readonly handler: Handler) {}
 
   async send({ service, origin, request, marks, agent }: NamedRequest): Promise<void> {
     try {
-      this.handler.onConnect?.((reason) => this.fail(reason ?? new DOMException("aborted", "AbortError")));
+      this.handler.onRequestStart?.(this, undefined);
       if (request.upgrade) {
         const advice = "connect to a pick's address";
         throw new TidingsError("invalid", `an upgrade cannot go to ${origin.host} by name; ${advice}`);
@@ -49,14 +57,36 @@ export class Exchange {
         agent.dispatch({ ...request, origin: originAt(origin, address), headers, body: body.forTry() }, attempt);
         return attempt;
       });
-      (await this.#call.last).passOn();
+      this.#last = await this.#call.last;
+      this.#last.passOn();
     } catch (error) {
       this.fail(error);
     }
   }
 
-  complete(trailers: string[] | null): void {
-    this.handler.onComplete?.(trailers);
+  abort(reason?: Error): void {
+    this.aborted = true;
+    this.reason ??= reason ?? new DOMException("aborted", "AbortError");
+    this.fail(this.reason);
+  }
+
+  pause(): void {
+    this.paused = true;
+  }
+
+  resume(): void {
+    this.paused = false;
+    this.#last?.resume();
+  }
+
+  start({ rawHeaders }: Controller, status: number, headers: Headers, statusText?: string): void {
+    this.rawHeaders = rawHeaders;
+    this.handler.onResponseStart?.(this, status, headers, statusText);
+  }
+
+  complete({ rawTrailers }: Controller, trailers: Headers): void {
+    this.rawTrailers = rawTrailers;
+    this.handler.onResponseEnd?.(this, trailers);
     this.#hasEnded = true;
   }
 
@@ -64,17 +94,16 @@ export class Exchange {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#call?.abort(error);
-    this.handler.onError?.(errorFor(this.handler, error));
+    this.handler.onResponseError?.(this, errorFor(this.handler, error));
   }
 }
 
 /** It holds its response back until no further attempt follows. */
 class DispatchedAttempt implements Handler {
-  /** The calls of the exchange's handler; nothing once they are passed on. `false` from one pauses the response. */
-  #held: (() => unknown)[] | undefined = [];
+  /** The calls of the exchange's handler; nothing once they are passed on. */
+  #held: (() => void)[] | undefined = [];
   #heldBytes = 0;
-  #resume: (() => void) | undefined;
-  #abort: ((reason: Error) => void) | undefined;
+  #controller: Controller | undefined;
   #abandoned: { reason: unknown } | undefined;
 
   constructor(
@@ -84,51 +113,54 @@ class DispatchedAttempt implements Handler {
   ) {}
 
   passOn(): void {
-    let isPaused = false;
-    for (const step of this.#held ?? []) isPaused = this.#abandoned !== undefined || step() === false;
+    for (const step of this.#held ?? []) {
+      if (!this.#abandoned) step();
+    }
     this.#held = undefined;
-    if (!isPaused && this.#heldBytes > HELD_BYTES_MAX) this.#resume?.();
+    this.resume();
+  }
+
+  resume(): void {
+    if (!this.#held && !this.exchange.paused) this.#controller?.resume();
   }
 
   abandon(reason?: unknown): void {
     this.#abandoned = { reason };
-    this.#abort?.(reason as Error);
+    this.#controller?.abort(reason as Error);
   }
 
-  onConnect(abort: (reason?: Error) => void): void {
-    this.#abort = abort;
-    if (this.#abandoned) abort(this.#abandoned.reason as Error);
+  onRequestStart(controller: Controller): void {
+    this.#controller = controller;
+    if (this.#abandoned) controller.abort(this.#abandoned.reason as Error);
   }
 
-  onHeaders(status: number, headers: Buffer[], resume: () => void, statusText: string): boolean {
-    const step = (): unknown => this.exchange.handler.onHeaders?.(status, headers, resume, statusText);
-    if (status < 200) return step() !== false;
-    this.#resume = resume;
+  onResponseStart(controller: Controller, status: number, headers: Headers, statusText?: string): void {
+    const step = (): void => this.exchange.start(controller, status, headers, statusText);
+    if (status < 200) return step();
     this.report(status);
-    return this.#add(step);
+    this.#add(step);
   }
 
-  onData(chunk: Buffer): boolean {
+  onResponseData(controller: Controller, chunk: Buffer): void {
     this.#heldBytes += chunk.length;
-    return this.#add(() => this.exchange.handler.onData?.(chunk));
+    this.#add(() => this.exchange.handler.onResponseData?.(this.exchange, chunk));
+    if (this.#held ? this.#heldBytes > HELD_BYTES_MAX : this.exchange.paused) controller.pause();
   }
 
-  onComplete(trailers: string[] | null): void {
-    this.#add(() => this.exchange.complete(trailers));
+  onResponseEnd(controller: Controller, trailers: Headers): void {
+    this.#add(() => this.exchange.complete(controller, trailers));
   }
 
-  onError(error: Error): void {
+  onResponseError(_: Controller, error: Error): void {
     if (this.#abandoned) return;
     if (this.body.isBroken() || WRONG_REQUEST.has(Object(error).code)) this.report("succeeded");
     else this.report(this.body.isTaken() ? "failed" : outcomeOfError(error));
     this.#add(() => this.exchange.fail(error));
   }
 
-  /** Returns whether the connection may go on. */
-  #add(step: () => unknown): boolean {
-    if (!this.#held) return step() !== false;
-    this.#held.push(step);
-    return this.#heldBytes <= HELD_BYTES_MAX;
+  #add(step: () => void): void {
+    if (this.#held) this.#held.push(step);
+    else step();
   }
 }
 

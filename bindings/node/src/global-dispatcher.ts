@@ -33,12 +33,11 @@ export class GlobalDispatcher {
     if (this.#passing?.handler === handler) wrappers.add(this.#passing.next);
     if (cameBackFrom) wrappers.add(cameBackFrom);
     const { forOld, forNew } = this.#usable(globals(handler));
-    // Node.js 22 has one dispatcher under both keys, which takes only the older handlers.
-    const isNew = forNew !== undefined && forNew !== forOld && !handler.onConnect;
-    const next = (isNew ? forNew : forOld) ?? (this.#own ??= new undici.Agent());
+    const global = handler.onRequestStart ? forNew : forOld;
+    const next = global ?? (this.#own ??= new undici.Agent());
     // undici 7 passes the option `dispatcher` on, and undici 8 refuses it.
     const marked = { ...request, dispatcher: undefined, [BY_NAME]: next };
-    this.#passing = { next, handler: isNew ? handler : undici.withOldMethods(handler) };
+    this.#passing = { next, handler: global ? handler : undici.withNewMethods(handler) };
     try {
       return next.dispatch(marked, this.#passing.handler);
     } finally {
@@ -49,7 +48,7 @@ export class GlobalDispatcher {
   /** A property that clients read from their dispatcher. */
   property(name: string): unknown {
     const { forOld, forNew } = this.#usable(globals());
-    return Object(forOld)[name] ?? Object(forNew)[name];
+    return Object(forNew)[name] ?? Object(forOld)[name];
   }
 
   #usable(now: Globals): Globals {

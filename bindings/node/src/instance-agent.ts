@@ -20,18 +20,8 @@ export function originAt(service: URL, address: string): string {
   return `${service.protocol}//${service.host}@${address}`;
 }
 
-/**
- * undici 7 takes the events of a pool that it has closed for those of its successor, and closes that one too. So after
- * one lost connection, each call in a row would open a new one.
- */
-class InstancePool extends undici.Pool {
-  override emit(event: string, ...values: unknown[]): boolean {
-    return !this.closed && Reflect.apply(super.emit, this, [event, ...values]);
-  }
-}
-
 function newPool(origin: string | URL, options: object): Dispatcher {
-  return new InstancePool(origin, options);
+  return new undici.Pool(origin, options);
 }
 
 function newClient({ protocol, username, host, hostname, port }: URL, options: Client.Options): Client {

@@ -20,16 +20,6 @@ export interface RequestBody {
   isBroken(): boolean;
 }
 
-/** The `fetch` of Node.js before 26 repeats a given length, as in "3, 3", which a newer undici refuses. */
-export function withSingleLength(request: Request): Request {
-  const headers = Object(request.headers);
-  for (const name of Object.keys(headers)) {
-    const length = name.toLowerCase() === "content-length" && /^(\d+), \1$/.exec(headers[name])?.[1];
-    if (length) return { ...request, headers: { ...headers, [name]: length } };
-  }
-  return request;
-}
-
 /** Names and values in turn. The `Host` header, and so the name in a certificate, is that of the service. */
 export function headersOf({ headers }: Request, service: string): string[] {
   const all: string[] = [];

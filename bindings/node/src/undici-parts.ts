@@ -11,8 +11,9 @@ export const Client: typeof undici.Client = require("undici/lib/dispatcher/clien
 export const Dispatcher: typeof undici.Dispatcher = require("undici/lib/dispatcher/dispatcher.js");
 export const Pool: typeof undici.Pool = require("undici/lib/dispatcher/pool.js");
 
-/** undici has two interfaces for the receiver of a response. This gives any receiver the older one. */
-export const withOldMethods: (handler: Handler) => Handler = require("undici/lib/handler/unwrap-handler.js").unwrap;
+/** Programs with an undici before 8 pass receivers of another interface. This gives any receiver the current one. */
+export const withNewMethods: (handler: Handler) => Handler =
+  require("undici/lib/dispatcher/dispatcher1-wrapper.js").wrapHandler;
 
 // The entry point does this too: it adds `request`, `stream` and the like.
 Object.assign(Dispatcher.prototype, require("undici/lib/api/index.js"));

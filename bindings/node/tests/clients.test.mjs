@@ -22,8 +22,7 @@ const ca = execFileSync("openssl", CERTIFY.split(" "), { stdio: "pipe" });
 /** The agent of Node's own undici, which the use of `Response` loads. Another version would be no true control. */
 function nodesAgent(options) {
   void Response;
-  const [older, newer] = [1, 2].map((number) => globalThis[Symbol.for(`undici.globalDispatcher.${number}`)]);
-  return new (newer ?? older).constructor(options);
+  return new globalThis[Symbol.for("undici.globalDispatcher.2")].constructor(options);
 }
 
 function agents(a, options, marks) {

@@ -41,6 +41,7 @@ fn pem(label: &str, der: &[u8]) -> String {
 fn trusting(certificate: CertificateDer<'static>) -> Result<ClientConfig, Box<dyn Error>> {
     let mut roots = RootCertStore::empty();
     roots.add(certificate)?;
+    #[expect(deprecated, reason = "for a post-quantum key exchange, take the provider aws_lc_rs")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     Ok(config.with_root_certificates(roots).with_no_client_auth())

@@ -102,5 +102,5 @@ pub mod signals {
 
 /// Certificates and private keys.
 pub mod tls {
-    pub use crate::trust::tls::{ClusterTls, Https, PemError, certificates, https, private_key};
+    pub use crate::trust::tls::{ClusterTls, Https, PemError, certificates, https, private_key, ring_algorithms};
 }

@@ -32,7 +32,7 @@ const HTTP: &[(Need, &str, &str)] = &[
          /v2/config /v2/stats /v2/tags /v2/members /v2/members/* /v2/members/*/explain /v2/members/*/instances/*/explain
          /v2/history /v2/rtt /v2/services /v2/services/* /v2/services/*/owner /v2/instances /v2/sources /v2/view
          /v2/agreement /v2/events /v2/registrations /v2/registrations/* /v2/withheld /v2/checks /v2/values /v2/topics/*
-         /v2/messages/* /v1/catalog/services /v1/catalog/service/* /v1/catalog/nodes /v1/catalog/node/*
+         /v2/messages/* /v2/callers /v1/catalog/services /v1/catalog/service/* /v1/catalog/nodes /v1/catalog/node/*
          /v1/catalog/node-services/* /v1/catalog/datacenters /v1/health/service/* /v1/health/checks/* /v1/health/node/*
          /v1/health/state/* /v1/query/*/execute /v1/status/leader /v1/status/peers /v1/agent/self /v1/agent/host
          /v1/agent/members /v1/agent/metrics /v1/agent/services /v1/agent/service/* /v1/agent/checks

@@ -17,10 +17,10 @@ APPLICATION = """<project>
   <groupId>example</groupId>
   <artifactId>shop</artifactId>
   <version>1</version>
-  <properties><maven.compiler.release>17</maven.compiler.release></properties>
+  <properties><maven.compiler.release>25</maven.compiler.release></properties>
   <dependencies>{dependency}</dependencies>
   <build><plugins><plugin>
-    <artifactId>maven-compiler-plugin</artifactId><version>3.14.1</version>
+    <artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version>
   </plugin></plugins></build>
 </project>"""
 # The second class is of a dependency, which only the starter's POM and its parent name.

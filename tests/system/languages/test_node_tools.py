@@ -103,14 +103,8 @@ def libraries():
     return packages.node_modules(*LIBRARIES)
 
 
-@pytest.fixture(scope="module")
-def newer_node():
-    """nock 15, msw 3 and undici 8 do not run on Node.js 20."""
-    return packages.conda_programs("nodejs=24") / "node"
-
-
 @pytest.fixture
-def node(newer_node, libraries, machine):
+def node(libraries, machine):
     """Installs the package and the libraries in the working directory, and gives the program."""
     for part in ["dist", "node_modules/undici"]:
         shutil.copytree(PACKAGE / part, f"node_modules/tidings/{part}")
@@ -118,7 +112,7 @@ def node(newer_node, libraries, machine):
     for library in libraries.iterdir():
         Path("node_modules", library.name).symlink_to(library)
     Path("package.json").write_text("{}")
-    return newer_node
+    return "node"
 
 
 @pytest.mark.parametrize("library", ["nock14", "nock", "msw2", "msw"])

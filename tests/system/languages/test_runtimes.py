@@ -1,4 +1,4 @@
-"""The packages on each supported version, under the usual process managers, and with the last release's programs."""
+"""The packages under the usual process managers and tools, and with the last release's programs."""
 
 import os
 import shutil
@@ -118,18 +118,6 @@ def python():
     return builds.bindings()
 
 
-@pytest.fixture(scope="module", params=[22, 24, 26])
-def node(request, python):
-    return packages.conda_programs(f"nodejs={request.param}") / "node"
-
-
-@pytest.fixture(scope="module")
-def newest_python():
-    lines = (ROOT / "bindings/python/requirements.txt").read_text().splitlines()
-    requirements = [line for line in lines if not line.startswith(("#", "maturin", "mypy"))]
-    return packages.python_with(*requirements, base=packages.conda_programs("python=3.15") / "python")
-
-
 @pytest.fixture(scope="module")
 def servers():
     return packages.python_with("celery==5.7.0", "requests==2.34.2", "uwsgi==2.0.31").parent
@@ -162,8 +150,8 @@ def agent(machine):
     return machine.start_agent(0, "--service", "agent:8500")
 
 
-def run_node_tests(machine, node, package):
-    command = [node, "--test", "--test-concurrency=1", "--test-reporter=spec", *package.glob("tests/*.test.mjs")]
+def run_node_tests(machine, package):
+    command = ["node", "--test", "--test-concurrency=1", "--test-reporter=spec", *package.glob("tests/*.test.mjs")]
     print(machine.run(*command, env=CALLS, seconds=SUITE_S))
 
 
@@ -173,21 +161,12 @@ def assert_all_have_left(agent):
     agent.wait_until("all have left", lambda: len(members()) == 1, 10)
 
 
-def test_the_package_for_node_passes_its_tests(node, machine):
-    run_node_tests(machine, node, NODE_PACKAGE)
-
-
-def test_the_package_for_python_passes_its_tests(newest_python, machine, with_package):
-    command = [newest_python, "-m", "unittest", "discover", "-s", ROOT / "bindings/python/tests"]
-    print(machine.run(*command, env=with_package | CALLS, seconds=SUITE_S))
-
-
 @pytest.mark.step("released-programs")
 def test_the_tests_and_examples_of_the_last_release_run_unchanged(python, machine):
     with builds.sources_of(builds.last_release()) as sources:
         for built in ["dist", "node_modules"]:
             (sources / "bindings/node" / built).symlink_to(NODE_PACKAGE / built)
-        run_node_tests(machine, "node", sources / "bindings/node")
+        run_node_tests(machine, sources / "bindings/node")
         tests = sources / "bindings/python/tests"
         print(machine.run(python, "-m", "unittest", "discover", "-s", tests, env=CALLS, seconds=SUITE_S))
 

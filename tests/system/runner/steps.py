@@ -42,7 +42,7 @@ BEHAVIOUR = [
     Step("callers", "each screen names an instance that fails its calls, and its callers", 1, "npm chromium"),
     Step("faults", "each client avoids a broken instance, and survives overload", 10, "npm javac mvn go"),
     Step("own-health", "the health that the starter and gunicorn publish", 10, "npm javac mvn"),
-    Step("runtimes", "the packages on each version, and under uWSGI, Celery, gevent and Jest", 15, "npm cc openssl"),
+    Step("runtimes", "the packages under uWSGI, Celery, gevent and Jest", 15, "npm cc openssl"),
     Step("guides", "the commands of the guides, with systemd and Podman", 15, runs_alone=True),
     Step("machines", "deployments and reboots under systemd", 10, "systemd-nspawn sudo", runs_alone=True),
     Step("page", "the agent's web page in Chromium", 10, "npm chromium", runs_alone=True),
@@ -55,7 +55,6 @@ BEHAVIOUR = [
 
 BUILD = [
     Step("features", "the crates compile without features, and with each one alone", 15),
-    Step("oldest-rust", "the oldest Rust that is promised compiles the workspace", 30),
     Step("rustdoc", "the API documentation builds without a warning", 30),
     Step("fuzz-targets", "the fuzz targets compile", 30),
 ]

@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import Self, TypeVar, Unpack
+from typing import Self, Unpack
 
 from tidings._base_member import (
     DISCOVER_TIMEOUT,
@@ -22,7 +22,6 @@ from tidings._stream import Stream
 from tidings._types import Answer, Data, Instance, InstanceChanges, InstanceFields, Query
 from tidings._waiting import in_background, wait_async
 
-_Result = TypeVar("_Result")
 _Handler = Callable[[Query], Awaitable[Data | None] | Data | None]
 
 
@@ -165,7 +164,7 @@ class AsyncMember(BaseMember):
             await self.leave()
 
 
-async def _awaited(result: Awaitable[_Result] | _Result) -> _Result:
+async def _awaited[Result](result: Awaitable[Result] | Result) -> Result:
     return await result if inspect.isawaitable(result) else result
 
 

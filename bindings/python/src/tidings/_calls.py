@@ -9,7 +9,7 @@ import sys
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
-from typing import Any, Self, TypeVar, cast
+from typing import Any, Self, cast
 
 from tidings._native import Object
 from tidings._process import process
@@ -17,7 +17,6 @@ from tidings._threads import on_thread
 from tidings._types import Outcome, ServiceOptions
 from tidings._waiting import LoopWait, in_background, patched_gevent, wait
 
-Result = TypeVar("Result")
 OutcomeOf = Callable[[Any], Outcome | None]
 
 attempt_ends_at = contextvars.ContextVar("attempt_ends_at", default=math.inf)
@@ -29,7 +28,7 @@ def usual_outcome(result: object) -> Outcome:
     return "failed" if isinstance(result, Exception) else "succeeded"
 
 
-def call(
+def call[Result](
     exchange: Object,
     attempt: Callable[[str], Result],
     outcome: OutcomeOf,
@@ -100,7 +99,7 @@ def _run_beside(work: Callable[[], None], ends_at: float) -> Any:
     return None
 
 
-async def call_async(
+async def call_async[Result](
     exchange: Object,
     attempt: Callable[[str], Awaitable[Result]],
     outcome: OutcomeOf,
@@ -204,7 +203,7 @@ class _CancelScope:
         self._is_cancelled = self._is_cancelled or self._task.cancel()
 
 
-async def _discard(result: Result | Exception, discard: Callable[[Result], object] | None) -> None:
+async def _discard[Result](result: Result | Exception, discard: Callable[[Result], object] | None) -> None:
     if isinstance(result, Exception) or not discard:
         return
 

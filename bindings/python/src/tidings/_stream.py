@@ -1,15 +1,13 @@
 """Watches, subscriptions and answers."""
 
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from tidings._errors import unless_forked
 from tidings._native import Object
 from tidings._waiting import wait, wait_async
 
-Item = TypeVar("Item")
 
-
-class Stream(Generic[Item]):
+class Stream[Item]:
     """Items that come one after the other. Read them with `for` or with `async for`.
 
     It ends when it is closed, or when the member stops. It is also a context manager, which closes it.

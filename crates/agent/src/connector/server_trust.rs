@@ -2,11 +2,11 @@
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::ring::default_provider;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use tidings::internal::tls::ring_algorithms;
 
 #[derive(Debug)]
 pub(super) struct ServerTrust {
@@ -25,7 +25,7 @@ impl ServerTrust {
     }
 
     pub(super) fn of_roots(roots: RootCertStore) -> Self {
-        Self { roots, named: Vec::new(), algorithms: default_provider().signature_verification_algorithms }
+        Self { roots, named: Vec::new(), algorithms: ring_algorithms().signature_verification_algorithms }
     }
 }
 

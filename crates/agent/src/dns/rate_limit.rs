@@ -49,7 +49,7 @@ impl NetworkRateLimiter {
             let next = paid_at.max(now) + self.interval;
             (next - now <= SECOND.max(self.interval)).then_some(next)
         };
-        place.fetch_update(Ordering::Relaxed, Ordering::Relaxed, pay).is_ok()
+        place.try_update(Ordering::Relaxed, Ordering::Relaxed, pay).is_ok()
     }
 
     /// Whether the next query above the limit gets a truncated response. Every second one does, and the others get

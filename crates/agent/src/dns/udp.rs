@@ -39,7 +39,7 @@ pub(super) async fn serve(thread: &DnsThread, socket: std::net::UdpSocket) -> io
     let mut answer = Vec::with_capacity(QUESTION_BYTES_MAX);
     let mut in_a_row = 0;
     loop {
-        let mut buffers = inbox.chunks_exact_mut(RECEIVE_BUFFER_BYTES);
+        let mut buffers = inbox.as_chunks_mut::<RECEIVE_BUFFER_BYTES>().0.iter_mut();
         let mut slices: [IoSliceMut<'_>; RECEIVE_BUFFERS] =
             std::array::from_fn(|_| IoSliceMut::new(buffers.next().expect("the inbox has RECEIVE_BUFFERS buffers")));
         let received = io.async_io(Interest::READABLE, || state.recv(io.into(), &mut slices, &mut metas)).await;
@@ -53,7 +53,7 @@ pub(super) async fn serve(thread: &DnsThread, socket: std::net::UdpSocket) -> io
                 continue;
             }
         };
-        for (meta, buffer) in metas.iter().zip(inbox.chunks_exact(RECEIVE_BUFFER_BYTES)).take(filled) {
+        for (meta, buffer) in metas.iter().zip(inbox.as_chunks::<RECEIVE_BUFFER_BYTES>().0).take(filled) {
             let from = thread.source(meta.addr.ip(), false);
             for question in buffer[..meta.len.min(buffer.len())].chunks(meta.stride.max(1)) {
                 match handler.handle(from, question, &mut answer) {

@@ -228,9 +228,9 @@ pub(super) fn write(question: &DnsQuery, reply: &DnsResponse, room: u16, payload
         | first;
     out[..2].copy_from_slice(&question.id);
     out[2..4].copy_from_slice(&[flags, second | reply.code.low()]);
-    for (count, place) in counts.iter().zip(out[4..HEADER_BYTES].chunks_exact_mut(2)) {
+    for (count, place) in counts.iter().zip(out[4..HEADER_BYTES].as_chunks_mut().0) {
         // A message of 64 KiB cannot have more records than fit into 16 bits.
-        place.copy_from_slice(&u16::try_from(*count).unwrap_or(u16::MAX).to_be_bytes());
+        *place = u16::try_from(*count).unwrap_or(u16::MAX).to_be_bytes();
     }
     is_cut
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::{DateTime, Time};
-use jiff::{Timestamp, ToSpan as _, Zoned};
+use jiff::{Timestamp, ToSpan as _, ZonedDateTime};
 use serde_json::json;
 
 use super::Common;
@@ -41,7 +41,7 @@ pub struct HistoryArgs {
     service: Option<String>,
 
     /// Show only events since then: a time ago such as 15m, a time of day such as 10:40, or 2027-01-05T10:40
-    #[arg(long, value_name = "TIME", value_parser = |text: &str| parse_since(text, &Zoned::now()))]
+    #[arg(long, value_name = "TIME", value_parser = |text: &str| parse_since(text, &ZonedDateTime::now()))]
     since: Option<Timestamp>,
 }
 
@@ -82,7 +82,7 @@ pub(super) async fn history_of(api: &AgentClient, service: &str) -> Result<Answe
 
 /// A sentence with its time and its age. A table would cut it off at the width of the terminal.
 pub(super) fn step_line(ago_ms: u64, what: &str) -> String {
-    let now = Zoned::now();
+    let now = ZonedDateTime::now();
     let then = now.saturating_sub(std::time::Duration::from_millis(ago_ms));
     let time = then.strftime(if then.date() == now.date() { "%T" } else { "%F %T" });
     format!("{time} {:>8} ago  {}", age(ago_ms), table::printable(what))
@@ -116,11 +116,11 @@ fn path_of_explanation(event: &PastEvent) -> Option<String> {
 }
 
 /// A time of day is the last one that has passed.
-fn parse_since(text: &str, now: &Zoned) -> Result<Timestamp, String> {
+fn parse_since(text: &str, now: &ZonedDateTime) -> Result<Timestamp, String> {
     let today = |time| now.with().time(time).build().ok();
-    let last = |at: Zoned| if at > *now { at.saturating_sub(1.day()) } else { at };
+    let last = |at: ZonedDateTime| if at > *now { at.saturating_sub(1.day()) } else { at };
     let ago = parse_span(text).ok().map(|span| now.saturating_sub(span));
-    let local = || text.parse::<DateTime>().ok()?.to_zoned(now.time_zone().clone()).ok();
+    let local = || text.parse::<DateTime>().ok()?.to_zoned_datetime(now.time_zone().clone()).ok();
     let of_day = || format!("{text:0>5}").parse::<Time>().ok().filter(|_| text.contains(':')).and_then(today).map(last);
     let since = text.parse().ok().or_else(|| Some(ago.or_else(local).or_else(of_day)?.timestamp()));
     since.ok_or_else(|| "write a time ago such as 15m, a time of day such as 10:40, or 2027-01-05T10:40".to_owned())
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn since_takes_a_span_a_time_of_day_or_a_date() {
-        let now = "2027-01-06T09:00:00Z".parse::<Timestamp>().unwrap().to_zoned(TimeZone::fixed(offset(1)));
+        let now = "2027-01-06T09:00:00Z".parse::<Timestamp>().unwrap().to_zoned_datetime(TimeZone::fixed(offset(1)));
         let since = |text| parse_since(text, &now).map(|at| at.to_string());
         assert_eq!(since("15m").unwrap(), "2027-01-06T08:45:00Z");
         assert_eq!(since("9:42").unwrap(), "2027-01-06T08:42:00Z");

@@ -14,7 +14,7 @@ const INDEXED_FROM: usize = 64;
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct RecordList {
-    sorted: SmallVec<[Arc<StoredRecord>; 2]>,
+    sorted: SmallVec<Arc<StoredRecord>, 2>,
     index: Option<Box<KeyIndex<Arc<StoredRecord>>>>,
 }
 

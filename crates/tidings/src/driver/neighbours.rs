@@ -291,8 +291,8 @@ impl Introduction {
         let mut bytes = [0; INTRODUCTION_BYTES];
         let key = ring.map(Keyring::in_use);
         (bytes[0], bytes[1]) = (Self::VERSION, key.map_or(0, ClusterKey::id));
-        for (field, value) in bytes[2..26].chunks_exact_mut(8).zip([me.id.0, me.nonce, receiver]) {
-            field.copy_from_slice(&value.to_le_bytes());
+        for (field, value) in bytes[2..26].as_chunks_mut().0.iter_mut().zip([me.id.0, me.nonce, receiver]) {
+            *field = value.to_le_bytes();
         }
         let code = hmac::sign(&code_key(cluster, key), &bytes[..26]);
         bytes[26..].copy_from_slice(code.as_ref());

@@ -416,7 +416,7 @@ struct ReceiveBuffers(Box<[u8]>);
 
 impl ReceiveBuffers {
     fn buffers(&mut self) -> impl Iterator<Item = &mut [u8]> {
-        self.0.chunks_exact_mut(RECEIVE_BUFFER_BYTES)
+        self.0.as_chunks_mut::<RECEIVE_BUFFER_BYTES>().0.iter_mut().map(|buffer| &mut buffer[..])
     }
 }
 

@@ -230,7 +230,8 @@ mod tests {
         let mut events = a.events();
         let mut changes = 0;
         while !events.notable.has_changed().unwrap() && changes < 5_000 {
-            soon(registration.update(|instance| instance.weight += 1)).await.unwrap();
+            let load = changes.to_string().into();
+            soon(registration.update(|instance| drop(instance.meta.insert("load".into(), load)))).await.unwrap();
             changes += 1;
         }
         assert!(changes > 100 && soon(events.until_notable()).await);

@@ -35,12 +35,12 @@ impl FailureScore {
     pub(super) fn note_success(&self) {
         self.has_succeeded.store(true, Relaxed);
         self.unanswered.store(0, Relaxed);
-        let _ = self.excess.fetch_update(Relaxed, Relaxed, |excess| excess.checked_sub(1));
+        let _ = self.excess.try_update(Relaxed, Relaxed, |excess| excess.checked_sub(1));
     }
 
     pub(super) fn note_failure(&self, settings: &Ejection) {
         self.unanswered.store(0, Relaxed);
-        let _ = self.excess.fetch_update(Relaxed, Relaxed, |excess| (excess < limit(settings)).then(|| excess + 1));
+        let _ = self.excess.try_update(Relaxed, Relaxed, |excess| (excess < limit(settings)).then(|| excess + 1));
     }
 
     /// An instance hangs if it answers nothing for much longer than it used to take. `hangs_at` is where this keeps the

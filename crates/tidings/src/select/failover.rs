@@ -357,7 +357,7 @@ impl Budget {
 
     fn withdraw(&self, now: Time) -> bool {
         self.fill(now);
-        let paid = self.balance.fetch_update(Relaxed, Relaxed, |balance| balance.checked_sub(TRY_COST)).is_ok();
+        let paid = self.balance.try_update(Relaxed, Relaxed, |balance| balance.checked_sub(TRY_COST)).is_ok();
         if !paid {
             self.refused.fetch_add(1, Relaxed);
         }
@@ -387,7 +387,7 @@ impl Budget {
 
     fn add(&self, parts: u64) {
         // This never fails, because the closure always returns a balance.
-        let _ = self.balance.fetch_update(Relaxed, Relaxed, |balance| Some((balance + parts).min(self.limit)));
+        let _ = self.balance.try_update(Relaxed, Relaxed, |balance| Some((balance + parts).min(self.limit)));
     }
 }
 

@@ -506,7 +506,7 @@ pub struct Https {
 pub fn https(certificate: &Path, key: &Path, client_authority: Option<&Path>) -> Result<Https, PemError> {
     let chain = certificates(certificate, "certificate")?;
     let private = private_key(key)?;
-    let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(ring_provider::default_provider()))
+    let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(ring_algorithms()))
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsError::from)?
         .with_client_cert_verifier(client_verifier(client_authority)?)
@@ -524,7 +524,7 @@ fn client_verifier(authority: Option<&Path>) -> Result<Arc<dyn ClientCertVerifie
     for certificate in certificates(path, "certificate authority")? {
         roots.add(certificate).map_err(|error| failed(&error))?;
     }
-    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), ring_provider::default_provider().into());
+    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), ring_algorithms().into());
     builder.allow_unauthenticated().build().map_err(|error| failed(&error))
 }
 
@@ -540,6 +540,12 @@ pub(super) fn alpn(cluster_tag: u32) -> Vec<u8> {
     format!("tidings/1/{cluster_tag:08x}").into_bytes()
 }
 
+/// All algorithms of ring. They have no post-quantum key exchange, for which rustls needs a far larger library in C.
+#[expect(deprecated, reason = "the threat model states this limit")]
+pub fn ring_algorithms() -> CryptoProvider {
+    ring_provider::default_provider()
+}
+
 /// The few algorithms that members use. A short list keeps the first packet short, and leaves no weaker algorithm to
 /// negotiate.
 pub(super) fn provider() -> CryptoProvider {
@@ -549,7 +555,7 @@ pub(super) fn provider() -> CryptoProvider {
             ring_provider::cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
         ],
         kx_groups: vec![ring_provider::kx_group::X25519],
-        ..ring_provider::default_provider()
+        ..ring_algorithms()
     }
 }
 

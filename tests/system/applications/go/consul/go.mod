@@ -1,6 +1,6 @@
 module consul-application
 
-go 1.26.7
+go 1.27
 
 replace calls => ../calls
 

@@ -1,6 +1,6 @@
 module etcd-application
 
-go 1.26.0
+go 1.27
 
 replace calls => ../calls
 

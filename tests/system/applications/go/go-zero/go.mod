@@ -1,6 +1,6 @@
 module go-zero-application
 
-go 1.26
+go 1.27
 
 replace calls => ../calls
 
