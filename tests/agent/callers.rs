@@ -6,6 +6,7 @@ use tidings::select::balance::RoundRobin;
 use tidings::select::shard::KeyWatch;
 use tidings::select::{Outcome, Picker};
 use tidings::{Instance, Registry, Selector};
+use tracing::instrument::WithSubscriber as _;
 
 use crate::screens::until_line;
 use crate::support::blocking::eventually as until;
@@ -78,6 +79,37 @@ async fn one_caller_that_fails_alone_does_not_make_an_instance_unhealthy() {
     let _cut_off = caller(&http, "shop", |_, port| port == 2).await;
     let _others = (caller(&http, "cart", |_, _| false).await, caller(&http, "mail", |_, _| false).await);
     until_line(&http, &["doctor"], &["warn", "w2 of web on a is ejected by shop (1 of 3 callers)"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn one_caller_that_fails_at_very_many_instances_makes_none_unhealthy() {
+    let (_a, http) = Process::agent("a", &[]);
+    let batch: Vec<_> =
+        (1..=100).map(|port| json!({ "service": "web", "address": { "host": "h", "port": port } })).collect();
+    assert!(request(&http, "POST", "/v2/registrations", "", &json!(batch)).unwrap().0 < 300);
+    let mut callers = Vec::new();
+    for (name, outcome) in [("shop", Outcome::Failed), ("cart", Outcome::Succeeded), ("mail", Outcome::Succeeded)] {
+        let registry = program(&http, name).await;
+        let picker = Picker::new(registry.reader(), "web").with_balancer(Box::new(RoundRobin::default()));
+        eventually("it knows all", async || picker.candidates().is_ok_and(|all| all.len() == 100)).await;
+        (0..1_000).for_each(|_| picker.pick().unwrap().finish(outcome));
+        callers.push((registry, picker));
+    }
+    let answer = get(&http, "/v2/callers");
+    let instances = answer["instances"].as_array().unwrap();
+    assert!(instances.len() > 64 && instances.iter().all(|one| one["is_avoided"] == false), "{answer}");
+    assert_eq!(answer["is_summary"], true);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_caller_logs_an_ejection() {
+    let (_a, http) = agent_with_instances();
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+    let _shop = caller(&http, "shop", |_, port| port == 2).with_subscriber(subscriber).await;
+    let text = std::fs::read_to_string(log.path()).unwrap();
+    let lines: Vec<_> = text.lines().filter(|line| line.contains("ejects an instance")).collect();
+    assert!(matches!(lines[..], [line] if line.contains("INFO") && line.contains("w2")), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

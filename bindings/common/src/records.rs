@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tidings::messaging::{AskedQuery, MemberAnswer, MemberValue, Message, MessageSender, Missed};
 use tidings::registry::Lagged;
-use tidings::{Event, Member, ServiceInstance};
+use tidings::{Event, Instance, Member, ServiceInstance};
 
 use crate::Value;
 
@@ -27,7 +27,7 @@ pub(crate) fn instance(offered: &ServiceInstance) -> Value {
         weight: instance.weight,
         version: instance.version.as_ref(),
         tags: Value::list(&instance.tags),
-        meta: Value::map(&instance.meta),
+        meta: Value::map(instance.meta.iter().filter(|(key, _)| ***key != *Instance::WORKER)),
         ports: Value::map(instance.ports.iter().map(|(name, port)| (name, *port))),
         namespace: instance.namespace.as_ref(),
         group: instance.group.as_ref(),

@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn a_key_file_that_others_can_read_is_refused_unless_allowed() {
-        let text = format!("# prod\n\n{}  # of May\n", &*ClusterKey::new(KEY).secret_text());
+        let text = format!("# prod\n\n{}  # of May\n", *ClusterKey::new(KEY).secret_text());
         for mode in [0o660, 0o604, 0o644] {
             let file = key_file(&text, mode);
             let refusal = read_key_file(file.path(), false).unwrap_err();
@@ -272,7 +272,7 @@ mod tests {
     #[test]
     fn a_broken_key_file_is_told_by_line_and_never_shown() {
         let secret = ClusterKey::new(KEY).secret_text();
-        let text = format!("{}\n{}\n", &*secret, secret.replacen('w', "x", 1));
+        let text = format!("{}\n{}\n", *secret, secret.replacen('w', "x", 1));
         let error = read_key_file(key_file(&text, 0o600).path(), false).unwrap_err().to_string();
         assert!(error.contains("line 2") && !error.contains("BwcH"), "{error}");
         let error = read_key_file(key_file("# none\n", 0o600).path(), false).unwrap_err().to_string();

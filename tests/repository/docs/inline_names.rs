@@ -85,7 +85,7 @@ fn code_spans(file: &File) -> Vec<CodeSpan> {
     let text = lines.iter().map(|(_, text)| *text).collect::<Vec<_>>().join("\n");
     let parts: Vec<&str> = text.split('`').collect();
     let (mut spans, mut breaks, mut is_feature) = (Vec::new(), 0, false);
-    for pair in parts.chunks_exact(2) {
+    for pair in parts.as_chunks::<2>().0.iter() {
         let (before, code) = (pair[0], pair[1]);
         let continues_list = [",", "and", "or"].contains(&before.trim());
         let last_word = before.split_whitespace().next_back().unwrap_or_default().trim_start_matches('(');

@@ -23,7 +23,7 @@ fn every_rust_name_in_the_guide_to_the_library_is_a_link() {
     let (guide, mut breaches, mut links) = (guide(), Vec::new(), 0);
     for (line, text) in prose(&guide) {
         let parts: Vec<&str> = text.split('`').collect();
-        for pair in parts.chunks_exact(2) {
+        for pair in parts.as_chunks::<2>().0.iter() {
             let (before, code) = (pair[0], pair[1]);
             links += usize::from(before.ends_with('['));
             if !before.ends_with('[') && is_rust(code) {

@@ -9,7 +9,7 @@ const page = await open(browser, `http://127.0.0.1:${FIRST}`);
 const hasAll = (text) => process.env.WORDS.split(' ').every((word) => text.includes(word));
 try {
   await until(async () => (await page.locator('.notice').allTextContents()).some(hasAll), 20000, 'a notice names all');
-  check(!/^All /.test(await headline(page)), 'the headline does not say that all is well');
+  check(!(await headline(page)).startsWith('All '), 'the headline does not say that all is well');
   await page.screenshot({ path: `${process.env.SHOTS}/avoided.png` });
 } finally {
   await browser.close();

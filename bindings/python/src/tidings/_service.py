@@ -6,7 +6,6 @@ from types import TracebackType
 from typing import Self
 
 from tidings import _calls
-from tidings._calls import Result
 from tidings._native import Object
 from tidings._stream import Stream
 from tidings._types import Data, Instance, Outcome, ServiceOptions
@@ -93,7 +92,7 @@ class Service:
         instance: Instance = self._native.call("owner", key)
         return instance
 
-    def call(
+    def call[Result](
         self,
         attempt: Callable[[str], Result],
         *,
@@ -116,7 +115,7 @@ class Service:
         exchange = self._native.call("exchange", idempotent, key)
         return _calls.call(exchange, attempt, outcome, discard, is_idempotent=idempotent, limits=self._options)
 
-    async def call_async(
+    async def call_async[Result](
         self,
         attempt: Callable[[str], Awaitable[Result]],
         *,

@@ -53,6 +53,8 @@ pub struct CalledInstanceJson {
     pub ejected_at: Vec<Arc<str>>,
     /// Whether it is healthy in the registry, but at least half of its callers have ejected it.
     pub is_avoided: bool,
+    /// Whether any caller has ejected it, or at least half of 20 or more calls have failed.
+    pub is_troubled: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

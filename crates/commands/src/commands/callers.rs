@@ -24,7 +24,7 @@ pub struct CallersArgs {
     #[command(flatten)]
     common: Common,
 
-    /// The service [default: the instances of any service that a caller has ejected]
+    /// The service [default: the instances of any service that are ejected, or fail most calls]
     service: Option<String>,
 }
 

@@ -4,7 +4,7 @@ use serde_json::json;
 use tidings_core::sources::SourceKind;
 
 use super::answer::Answer;
-use super::callers::{avoidance, callers_of};
+use super::callers::{avoidance, callers_of, not_replied};
 use super::history::{history_of, step_line};
 use super::http::{AgentClient, percent_encoded};
 use super::outages::outage_name;
@@ -186,10 +186,13 @@ async fn explain_regions(api: &AgentClient, screen: &Screen<'_>, name: &str) -> 
 async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
     let InstancesJson { instances: mut found, .. } = api.read("/v2/instances?namespace=*").await?;
     found.retain(|one| one.record.id.as_str() == name || *one.record.service == *name);
-    // An agent of 0.1.6 cannot ask the callers.
-    let callers = match found.first() {
-        Some(first) => callers_of(api, Some(&first.record.service)).await.ok(),
-        None => None,
+    let Some(first) = found.first() else { return Ok(false) };
+    let (callers, unheard) = match callers_of(api, Some(&first.record.service)).await {
+        Ok(callers) => {
+            let unheard = not_replied(&callers);
+            (Some(callers), unheard)
+        }
+        Err(failure) => (None, Some(format!("they could not be asked: {failure}"))),
     };
     let called = |one: &InstanceJson| {
         let mut all = callers.iter().flat_map(|callers| &callers.instances);
@@ -206,8 +209,8 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
     for keys in callers.iter().flat_map(|callers| &callers.keys_without_owner).filter(|_| screen.is_table()) {
         screen.line(title_line(&format!("{} has keys without an owner: {}", keys.service, keys.reason))).await;
     }
-    let is_ejected = |one: &InstanceJson| called(one).is_some_and(|called| called.ejected_by > 0);
-    let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0 || is_ejected(one);
+    let fails_calls = |one: &InstanceJson| called(one).is_some_and(|called| called.is_troubled);
+    let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0 || fails_calls(one);
     if found.iter().any(is_in_trouble) {
         found.retain(is_in_trouble);
     }
@@ -233,7 +236,10 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
     if found.len() > EXPLAINED_MAX && screen.is_table() {
         screen.line(format!("and {} more; tidings get lists all", found.len() - EXPLAINED_MAX)).await;
     }
-    Ok(!found.is_empty())
+    if let Some(unheard) = unheard.filter(|_| screen.is_table()) {
+        screen.line(format!("Callers: {}", table::printable(&unheard))).await;
+    }
+    Ok(true)
 }
 
 async fn show<T>(screen: &Screen<'_>, title: String, answer: &Answer<T>, cause: &CauseJson) -> Result<(), CliFailure> {

@@ -21,6 +21,9 @@ const CAUSES_MAX: usize = 16;
 /// By how much a check may seem to fail after its event, because the age of its failure has travelled.
 const CAUSE_SLACK_MS: u64 = 1_000;
 
+/// A failure that began longer before an event is another one.
+const CAUSE_LEAD_MAX_MS: u64 = 30_000;
+
 const EXAMPLES: &str = "\
 Examples:
   tidings history orders
@@ -101,7 +104,8 @@ async fn causes(api: &AgentClient, history: &HistoryJson) -> BTreeMap<usize, Str
         let event_ago_ms = history.now_ms.saturating_sub(event.at_ms);
         let steps = stories.get(&path).into_iter().flatten().flat_map(|told| &told.cause.history);
         let failures = steps.filter(|step| step.what.starts_with("its check") && step.what.contains(" critical"));
-        let earlier = failures.filter(|step| step.ago_ms.saturating_add(CAUSE_SLACK_MS) >= event_ago_ms);
+        let ages = event_ago_ms.saturating_sub(CAUSE_SLACK_MS)..=event_ago_ms.saturating_add(CAUSE_LEAD_MAX_MS);
+        let earlier = failures.filter(|step| ages.contains(&step.ago_ms));
         causes.extend(
             earlier.min_by_key(|step| step.ago_ms.abs_diff(event_ago_ms)).map(|step| (index, step.what.clone())),
         );

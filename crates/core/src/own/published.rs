@@ -60,6 +60,8 @@ pub(super) fn published(own: &OwnInstance, member: &MemberCondition) -> Arc<Inst
     }
     note_changes(&mut record, own);
     add_marks(&mut record, own, member);
+    // A client may have copied the notice of a worker along with its metadata.
+    record.meta.remove(Instance::WORKER);
     if let Some(notice) = &own.worker_notice {
         let noted = record.clone().with_meta(Instance::WORKER, Arc::clone(notice));
         replace_if_it_fits(&mut record, noted);

@@ -306,11 +306,12 @@ impl PackedInstance {
     /// Whether both have the same version and weight. Packed instances are not decoded for it.
     #[doc(hidden)]
     pub fn has_same_version_and_weight(&self, other: &Self) -> bool {
-        if let Some((ours, theirs)) = self.0.packed_bytes().zip(other.0.packed_bytes()) {
+        let may_be_fractional = [self, other].iter().any(|one| one.may_contain(Instance::FRACTIONAL_WEIGHT));
+        if let Some((ours, theirs)) = self.0.packed_bytes().zip(other.0.packed_bytes()).filter(|_| !may_be_fractional) {
             return encoded_version_and_weight(ours).eq(encoded_version_and_weight(theirs));
         }
         let (ours, theirs) = (self.unpack(), other.unpack());
-        (&ours.version, ours.weight) == (&theirs.version, theirs.weight)
+        (&ours.version, ours.exact_weight()) == (&theirs.version, theirs.exact_weight())
     }
 
     /// Whether both have the same address. Packed instances are not decoded for it.

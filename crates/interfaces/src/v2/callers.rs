@@ -2,12 +2,12 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::Response;
-use tokio::sync::Mutex;
+use tokio::sync::{OnceCell, Semaphore};
 use tokio::time::Instant;
 
 use super::V2Api;
@@ -32,29 +32,50 @@ const NAMED_CALLERS_MAX: usize = 10;
 /// An answer also serves the requests that come this soon after it.
 const SHARED_FOR: Duration = Duration::from_secs(1);
 
-/// The latest answers, by service. It is locked during a survey, so that no number of clients can flood the members.
-pub(super) type RecentSurveys = Mutex<BTreeMap<Option<String>, (Instant, CallersJson)>>;
+/// No number of clients can flood the members with more surveys than this at once.
+const SURVEYS_MAX: usize = 8;
+
+/// An answer, with the time at which its survey ended.
+type SharedSurvey = Arc<OnceCell<(Instant, CallersJson)>>;
+
+/// The running surveys and the latest answers, by service.
+pub(super) struct RecentSurveys {
+    by_service: Mutex<BTreeMap<Option<String>, SharedSurvey>>,
+    turns: Semaphore,
+}
+
+impl Default for RecentSurveys {
+    fn default() -> Self {
+        Self { by_service: Mutex::default(), turns: Semaphore::new(SURVEYS_MAX) }
+    }
+}
+
+impl RecentSurveys {
+    fn of(&self, service: Option<&str>) -> SharedSurvey {
+        let mut all = self.by_service.lock().unwrap_or_else(PoisonError::into_inner);
+        all.retain(|_, one| one.get().map_or(Arc::strong_count(one) > 1, |(ended, _)| ended.elapsed() < SHARED_FOR));
+        Arc::clone(all.entry(service.map(str::to_owned)).or_default())
+    }
+}
 
 pub(super) async fn callers(State(api): State<V2Api>, query: QueryString) -> Result<Response, ErrorResponse> {
     let service = query.text("service");
     service.map(check_service).transpose()?;
-    let (asked_at, key) = (Instant::now(), service.map(str::to_owned));
-    let mut recent = api.recent_surveys.lock().await;
-    recent.retain(|_, (ended_at, _)| asked_at < *ended_at + SHARED_FOR);
-    if !recent.contains_key(&key) {
-        let survey = api.http.registry.seam().survey_callers(service).await?;
-        recent.insert(key.clone(), (Instant::now(), summary(&api.http, service, survey)));
-    }
-    Ok(ok(&recent[&key].1))
+    let ask = async || {
+        let _turn = api.recent_surveys.turns.acquire().await;
+        let survey = api.http.registry.seam().survey_callers(service).await;
+        survey.map(|survey| (Instant::now(), summary(&api.http, service, &survey)))
+    };
+    Ok(ok(&api.recent_surveys.of(service).get_or_try_init(ask).await?.1))
 }
 
-fn summary(http: &HttpState, service: Option<&str>, survey: CallerSurvey) -> CallersJson {
-    let CallerSurvey { reports, missing } = survey;
+fn summary(http: &HttpState, service: Option<&str>, survey: &CallerSurvey) -> CallersJson {
+    let CallerSurvey { reports, missing, .. } = survey;
     let mut rows: Vec<_> =
         reports.iter().flat_map(|(by, report)| report.rows.iter().map(|row| (&by.name, row))).collect();
     rows.sort_by_key(|(caller, row)| (row.rank(), Arc::clone(caller)));
     let mut owners = InstanceOwners::new(http);
-    let mut instances = by_instance(&rows, &mut owners);
+    let mut instances = by_instance(survey, &rows, &mut owners);
     let mut agents: Vec<_> = reports
         .iter()
         .filter(|(_, report)| report.lookups > 0 || report.watchers > 0)
@@ -66,7 +87,8 @@ fn summary(http: &HttpState, service: Option<&str>, survey: CallerSurvey) -> Cal
         .collect();
     agents.sort_by_key(|agent| Reverse((agent.lookups, agent.watchers)));
     let has_more = service.is_some() && reports.iter().any(|(_, report)| report.has_more);
-    let is_summary = has_more || rows.len().max(agents.len()) > ROWS_MAX;
+    let lacks_calls = rows.iter().any(|(_, row)| !survey.has_all_calls_to(row));
+    let is_summary = has_more || lacks_calls || rows.len().max(agents.len()) > ROWS_MAX;
     instances.truncate(ROWS_MAX);
     agents.truncate(ROWS_MAX);
     let calls = rows.iter().take(ROWS_MAX).map(|(caller, row)| CallsJson {
@@ -94,7 +116,11 @@ fn summary(http: &HttpState, service: Option<&str>, survey: CallerSurvey) -> Cal
     }
 }
 
-fn by_instance(rows: &[(&Arc<str>, &CallRow)], owners: &mut InstanceOwners<'_>) -> Vec<CalledInstanceJson> {
+fn by_instance(
+    survey: &CallerSurvey,
+    rows: &[(&Arc<str>, &CallRow)],
+    owners: &mut InstanceOwners<'_>,
+) -> Vec<CalledInstanceJson> {
     let mut sums = BTreeMap::<_, (CallRow, CalledInstanceJson)>::new();
     for (caller, row) in rows {
         let empty = || (CallRow { calls: 0, failed: 0, ..CallRow::clone(row) }, CalledInstanceJson::default());
@@ -106,10 +132,9 @@ fn by_instance(rows: &[(&Arc<str>, &CallRow)], owners: &mut InstanceOwners<'_>) 
     }
     let judged = sums.into_values().map(|(sum, json)| {
         let (count, is_healthy) = owners.count(&sum);
-        (
-            sum.rank(),
-            CalledInstanceJson { count, is_avoided: is_healthy && json.ejected_by * 2 >= json.callers, ..json },
-        )
+        let is_avoided = is_healthy && json.ejected_by * 2 >= json.callers && survey.has_all_calls_to(&sum);
+        let is_troubled = json.ejected_by > 0 || CallRow { is_ejected: false, ..sum.clone() }.is_troubled();
+        (sum.rank(), CalledInstanceJson { count, is_avoided, is_troubled, ..json })
     });
     let mut judged: Vec<_> = judged.collect();
     judged.sort_by(|(rank, one), (other_rank, other)| other.is_avoided.cmp(&one.is_avoided).then(rank.cmp(other_rank)));

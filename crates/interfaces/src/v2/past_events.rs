@@ -387,10 +387,11 @@ impl PastEventWriter {
 
 fn changed_fields(before: &Instance, now: &Instance) -> impl Iterator<Item = KeptEvent> + use<> {
     let effect = if now.weight == 0 { ", so it gets no calls" } else { "" };
-    let weight = || format!("has changed its weight from {} to {}{effect}", before.weight, now.weight);
+    let [old_weight, new_weight] = [before, now].map(Instance::exact_weight);
+    let weight = || format!("has changed its weight from {old_weight} to {new_weight}{effect}");
     let [old, new] = [before, now].map(|instance| instance.version.as_deref().unwrap_or("none"));
     let version = || format!("has changed its version from {old} to {new}");
-    let weight = (before.weight != now.weight).then(|| KeptEvent::new(WEIGHT_CHANGED, weight()));
+    let weight = (old_weight != new_weight).then(|| KeptEvent::new(WEIGHT_CHANGED, weight()));
     weight.into_iter().chain((old != new).then(|| KeptEvent::new("instance_version_changed", version())))
 }
 

@@ -18,10 +18,13 @@ pub(super) const CALLERS_TOPIC: &str = "tidings/callers";
 /// The room in an answer for all but its rows.
 const FRAME_BYTES: usize = 128;
 
+/// From this number of calls on, the share that has failed is no chance.
+const MANY_CALLS: u64 = 20;
+
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct CallersQuestion {
-    /// Without a service and `instances`, only the ejected instances are wanted.
+    /// Without a service and `instances`, only the [troubled](CallRow::is_troubled) instances are wanted.
     pub(super) service: Option<Arc<str>>,
     /// Only the instances with these [marks](CallRow::mark).
     pub(super) instances: Vec<u32>,
@@ -71,6 +74,11 @@ impl CallRow {
         (key_hash(self.id.as_str().as_bytes()) ^ self.owner.0) as u32
     }
 
+    /// Whether the instance is ejected, or at least half of many calls have failed. A few bad keys eject nothing.
+    pub fn is_troubled(&self) -> bool {
+        self.is_ejected || (self.calls >= MANY_CALLS && self.failed >= self.calls.div_ceil(2))
+    }
+
     /// Sorts the worst rows first.
     pub fn rank(&self) -> impl Ord + use<> {
         Reverse((self.is_ejected, self.failed.saturating_mul(1_000) / self.calls.max(1), self.calls))
@@ -110,7 +118,7 @@ fn report(question: &CallersQuestion, shared: &SharedDriverState) -> CallerRepor
         is_ejected: tally.is_ejected,
     });
     let is_wanted = |row: &CallRow| match &question.instances[..] {
-        [] => service.is_some() || row.is_ejected,
+        [] => service.is_some() || row.is_troubled(),
         marks => marks.contains(&row.mark()),
     };
     let mut rows: Vec<_> = rows.filter(is_wanted).collect();

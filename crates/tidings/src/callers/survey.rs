@@ -16,7 +16,7 @@ const ANSWER_WAIT: Duration = Duration::from_millis(1_500);
 const ALL_ANSWERS_BYTES: usize = 1 << 20;
 const ANSWER_BYTES_MIN: usize = 1_000;
 
-/// The most ejected instances about which the second round asks. They must fit into one query.
+/// The most troubled instances about which the second round asks. They must fit into one query.
 const SECOND_ROUND_MAX: usize = 64;
 
 /// The answers of all members.
@@ -26,10 +26,19 @@ pub struct CallerSurvey {
     pub reports: Vec<(Arc<Member>, CallerReport)>,
     /// The members that have not replied.
     pub missing: Vec<(Arc<Member>, AnswerError)>,
+    /// The marks of the instances whose calls are all known; `None` if no member has left any out.
+    completed: Option<Vec<u32>>,
+}
+
+impl CallerSurvey {
+    /// Whether the reports have the good calls to the instance of this row too.
+    pub fn has_all_calls_to(&self, row: &CallRow) -> bool {
+        self.completed.as_ref().is_none_or(|marks| marks.contains(&row.mark()))
+    }
 }
 
 impl AgentSeam<'_> {
-    /// Asks all members about their calls to a service, or without one about the instances that any has ejected.
+    /// Asks all members about their calls to a service, or without one about the instances that trouble any.
     ///
     /// # Errors
     /// The query cannot be sent, for example because the policy does not allow its topic.
@@ -43,9 +52,10 @@ impl AgentSeam<'_> {
                 Err(error) => survey.missing.push((answer.member, error)),
             }
         }
-        let ejected = survey.reports.iter().flat_map(|(_, report)| &report.rows).filter(|row| row.is_ejected);
-        question.instances.extend(ejected.map(CallRow::mark).collect::<BTreeSet<_>>().iter().take(SECOND_ROUND_MAX));
-        if !question.instances.is_empty() && survey.reports.iter().any(|(_, report)| report.has_more) {
+        survey.completed = survey.reports.iter().any(|(_, report)| report.has_more).then(Vec::new);
+        let troubled = survey.reports.iter().flat_map(|(_, report)| &report.rows).filter(|row| row.is_troubled());
+        question.instances.extend(troubled.map(CallRow::mark).collect::<BTreeSet<_>>().iter().take(SECOND_ROUND_MAX));
+        if !question.instances.is_empty() && survey.completed.is_some() {
             self.complete(&mut survey, &question).await;
         }
         Ok(survey)
@@ -59,6 +69,7 @@ impl AgentSeam<'_> {
         let Ok(mut answers) = with_more.fold(query, |query, (member, _)| query.to_member(&member.name)).await else {
             return;
         };
+        survey.completed = Some(question.instances.clone());
         survey.reports.sort_by_key(|(member, _)| member.peer.id);
         while let Some(answer) = answers.next().await {
             let place = survey.reports.binary_search_by_key(&answer.member.peer.id, |(member, _)| member.peer.id);

@@ -67,10 +67,11 @@ fn without_secrets(error: &str) -> String {
 
 /// The host and the path of a URL without its scheme.
 fn without_credentials(url: &str) -> String {
-    let (place, query) = url.split_once('?').map_or((url, ""), |(place, _)| (place, "?***"));
+    let (place, rest) = url.split_at(url.find(['?', ';', '#', '=']).unwrap_or(url.len()));
+    let query = rest.get(..1).map(|mark| format!("{mark}***")).unwrap_or_default();
     match place.rsplit_once('@') {
-        // The `?` may be a part of the password.
-        _ if url[place.len()..].contains('@') => "***".to_owned(),
+        // The rest may begin within the password.
+        _ if rest.contains('@') => "***".to_owned(),
         Some((_, host)) => format!("***@{host}{query}"),
         None => format!("{place}{query}"),
     }
@@ -85,5 +86,7 @@ mod tests {
         let error = "no answer from\npostgres://shop:p@ss@db/orders?sslkey=k or http://a/b?user=me@x&token=t, at all";
         assert_eq!(without_secrets(error), "no answer from postgres://***@db/orders?*** or http://*** at all");
         assert_eq!(without_secrets("bad login: password=hunter2 at db"), "bad login: password=*** at db");
+        let others = "jdbc:sqlserver://db;user=sa;password=hunter2 http://h/cb#token=t http://h/key=k";
+        assert_eq!(without_secrets(others), "jdbc:sqlserver://db;*** http://h/cb#*** http://h/key=***");
     }
 }

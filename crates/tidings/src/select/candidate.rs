@@ -226,12 +226,14 @@ pub(super) struct CallStats {
     /// later values with it; 0 before it is stored.
     pub(super) member_heard_at: AtomicU64,
     /// When the last call failed.
-    failed_at: AtomicU64,
+    pub(super) failed_at: AtomicU64,
     /// When a wait for the instance was last compared with the latency of the others; 0 if never.
     pub(super) wait_compared_at: AtomicU64,
     /// From when on the instance counts as hung, if it still has not answered.
     pub(super) hangs_at: AtomicU64,
     pub(super) failed_keys: FailedKeys,
+    /// The keys that have waited since the last success. A slow answer is no failure, so they are kept apart.
+    pub(super) waiting_keys: FailedKeys,
     /// When the instance became healthy, for slow start; 0 if it was healthy when the picker first saw the service.
     pub(super) healthy_since: AtomicU64,
     /// The instance's current weight in smooth weighted round robin, an `i64`.

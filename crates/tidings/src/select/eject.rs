@@ -427,6 +427,14 @@ impl Ejector {
         vitals.score.is_failing(&self.settings) || vitals.is_ejected()
     }
 
+    /// Whether an ejection runs, or would but for its limits. Old failures and long waits alone do not show that.
+    pub(super) fn is_avoided(&self, vitals: &CallStats, now: Time) -> bool {
+        let failed_at = Time::from_nanos(vitals.failed_at.load(Relaxed));
+        let has_failed_lately = vitals.failures.load(Relaxed) > 0 && now < failed_at + self.settings.base;
+        let is_running = now.as_nanos() < vitals.probe_at.load(Relaxed) && self.must_avoid_ejected();
+        is_running || (has_failed_lately && self.is_failing(vitals))
+    }
+
     /// Whether this call is one of the few that go to a failing instance although another one works.
     pub(super) fn take_probe_turn(&self, now: Time) -> bool {
         self.probe_turns.take(now, &self.settings)
@@ -454,6 +462,7 @@ impl Ejector {
         }
         vitals.failures.store(0, Relaxed);
         vitals.score.note_success();
+        vitals.waiting_keys.clear();
         if vitals.is_ejected() && started.as_nanos() >= vitals.ejected_at.load(Relaxed) {
             self.readmit(vitals);
         }
@@ -517,7 +526,7 @@ impl Ejector {
     /// Counts a pending or cancelled call as a failure if its wait shows that the instance hangs. Call this before the
     /// wait is recorded as latency.
     pub(super) fn judge_wait(&self, vitals: &CallStats, wait: CallWait) {
-        if !wait.take_turn(vitals) || !vitals.failed_keys.is_news(wait.key, &self.settings) {
+        if !wait.take_turn(vitals) || !vitals.waiting_keys.is_news(wait.key, &self.settings) {
             return;
         }
         vitals.score.note_wait(wait, vitals.latency(), &vitals.hangs_at, &self.settings);

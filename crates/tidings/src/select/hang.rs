@@ -169,6 +169,23 @@ mod tests {
     }
 
     #[test]
+    fn slow_answers_do_not_let_one_bad_key_eject_its_owner() {
+        let fleet = Fleet::of_weights(&[1]);
+        let picker = Picker::new(fleet.reader(), "web");
+        let pick = |key: u64, now| picker.pick_at(&Call::by_key(&key.to_le_bytes()), at(now)).unwrap();
+        let mut open = pick(0, 0);
+        for key in 1..15 {
+            // The call of this key finds the earlier one waiting.
+            let overlapping = pick(key, key * 600);
+            open.finish_at(Outcome::Succeeded, at(key * 600));
+            overlapping.finish_at(Outcome::Succeeded, at(key * 600));
+            open = pick(key, key * 600);
+        }
+        (9_000..9_010).for_each(|now| pick(99, now).finish_at(Outcome::Failed, at(now)));
+        assert_eq!(ejections(&picker), 0);
+    }
+
+    #[test]
     fn a_pause_of_a_second_and_a_half_ejects_nothing() {
         let fleet = Fleet::of_weights(&[1; 3]);
         let picker = picker(&fleet, "round_robin", 1);

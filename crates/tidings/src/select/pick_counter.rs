@@ -117,10 +117,11 @@ impl Chooser for PickCounter {
         let (Some(instances), now) = (self.try_lock_instances(), self.clock.now()) else { return false };
         for (place, KnownInstance { call_stats, .. }) in &instances.known {
             let [calls, failed] = call_stats.window.recent(call_stats.picked(), now);
-            if calls > 0 {
+            let is_avoided = ejector.is_avoided(call_stats, now);
+            if calls > 0 || is_avoided {
                 let tally = all.entry((Arc::clone(&self.service), place.owner, place.id.clone())).or_default();
                 (tally.calls, tally.failed) = (tally.calls + calls, tally.failed + failed);
-                tally.is_ejected |= ejector.is_failing(call_stats);
+                tally.is_ejected |= is_avoided;
             }
         }
         true

@@ -5,9 +5,10 @@ use crate::commands::callers::{avoidance, not_replied};
 use tidings_agent_runtime::v2::CallersJson;
 
 pub(super) fn about_callers(report: &mut DoctorReport, answer: &CallersJson) {
-    for one in answer.instances.iter().filter(|one| one.ejected_by > 0).take(NAMED_MAX) {
+    for one in answer.instances.iter().filter(|one| one.is_troubled).take(NAMED_MAX) {
         let (count, callers) = (&one.count, avoidance(one));
-        let found = format!("{} of {} on {} is {callers}", count.instance, count.service, count.member);
+        let verb = if one.ejected_by > 0 { " is" } else { ":" };
+        let found = format!("{} of {} on {}{verb} {callers}", count.instance, count.service, count.member);
         let (grade, cause) = match one.is_avoided {
             true => (Grade::Wrong, "it is listed as healthy, so look at its log, and let its check find this"),
             false => (Grade::Warn, "look at the instance, and at the network of these callers"),
@@ -18,7 +19,7 @@ pub(super) fn about_callers(report: &mut DoctorReport, answer: &CallersJson) {
         let found = format!("{} has keys without an owner: {}", keys.service, keys.reason);
         report.say(Grade::Wrong, "callers", found, format!("start the missing workers; tidings get {}", keys.service));
     }
-    if answer.instances.is_empty() && answer.keys_without_owner.is_empty() {
+    if !answer.instances.iter().any(|one| one.is_troubled) && answer.keys_without_owner.is_empty() {
         let missing = not_replied(answer).map(|missing| format!("; {missing}")).unwrap_or_default();
         report.ok("callers", format!("no caller has ejected an instance{missing}"));
     }

@@ -88,7 +88,7 @@ impl RulesSigner {
     ) -> Result<Answer<DoneJson>, CliFailure> {
         self.check_clock()?;
         let signed_at_ms = next_change_ms(&rules);
-        let future_s = Some(rules.signed_at_ms / 1_000).filter(|_| rules.signed_at_ms >= signed_at_ms);
+        let future_s = (rules.signed_at_ms >= signed_at_ms).then_some(rules.signed_at_ms / 1_000);
         let latest = signed_at_ms / 1_000 + CLOCK_SKEW_MAX.as_secs();
         rules.revoked.values_mut().for_each(|until| *until = latest.min(*until));
         let (signed, _) =

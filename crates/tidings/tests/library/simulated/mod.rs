@@ -1,6 +1,7 @@
 //! The simulation itself, and the library in simulated time.
 
 mod balancers;
+mod callers;
 mod calls;
 mod drains;
 mod hosts;
