@@ -39,11 +39,11 @@ def counts():
 settings = {"join": "", "bind": "127.0.0.1:0"}
 async def in_loop():
     async with tidings.AsyncMember(**settings) as member:
-        (await member.register("web", 80)).set_check(lambda: True)
+        (await member.register("web", 80)).set_check(lambda: True, timeout=60)
         member.answer("t", lambda _: "")
 def once():
     with tidings.Member(**settings) as member:
-        member.register("web", 80).set_check(lambda: True)
+        member.register("web", 80).set_check(lambda: True, timeout=60)
         member.answer("t", lambda _: "")
     asyncio.run(in_loop())
 def many(count):
