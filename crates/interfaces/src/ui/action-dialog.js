@@ -1,7 +1,7 @@
 // The buttons of the actions, and the dialog in which the user confirms one. Nothing else on the page writes.
 
 import { actionsOf, hasPath, perform } from './actions.js';
-import { byId, el, setAttribute, setClass, setText } from './elements.js';
+import { button, byId, el, setAttribute, setClass, setText } from './elements.js';
 import { label } from './facts.js';
 import { addressOf, idOf } from './known.js';
 import { Refused, keepToken, token, why } from './requests.js';
@@ -28,11 +28,10 @@ const isInDialog = (attempt) => attempt === current && byId('act').open;
 export function actionButtons(instance) {
   if (!hasPath(instance)) return el('p', 'sum quiet', 'A browser cannot name this id in a request. Use the commands.');
   const buttons = actionsOf(instance).map((action) => {
-    const button = el('button', action.isFinal ? 'action is-final' : 'action', action.word);
-    button.type = 'button';
-    button.setAttribute('aria-haspopup', 'dialog');
-    button.addEventListener('click', () => openDialog({ action, instance, isSent: false }));
-    return button;
+    const open = () => openDialog({ action, instance, isSent: false });
+    const opener = button(action.isFinal ? 'action is-final' : 'action', action.word, open);
+    opener.setAttribute('aria-haspopup', 'dialog');
+    return opener;
   });
   return el('div', 'actions', ...buttons);
 }

@@ -19,11 +19,11 @@ export function commands(member, all) {
         ' ',
       ),
     );
-    const copy = reference('Copy', () => {
+    const copy = reference('Copy', (pressed) => {
       // Browsers offer the clipboard only to pages on loopback or HTTPS. Elsewhere the command stays selected.
-      getSelection().selectAllChildren(code);
+      getSelection().selectAllChildren(pressed.nextSibling);
       navigator.clipboard?.writeText(code.textContent).then(
-        () => setText(copy, 'Copied'),
+        () => setText(pressed, 'Copied'),
         () => {},
       );
     });

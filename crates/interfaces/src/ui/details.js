@@ -4,8 +4,8 @@ import { actionButtons } from './action-dialog.js';
 import { commands, quoted } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
 import { explanationOfInstance, explanationOfMember, valuesOfMember } from './explanations.js';
-import { SERVICE_GRADES, age, callWords, calledShare, instanceWord, label, serviceWord } from './facts.js';
-import { addressOf, idOf, known, metaOf, zoneOf } from './known.js';
+import { SERVICE_GRADES, age, calledShare, callsOf, instanceWord, label } from './facts.js';
+import { addressOf, idOf, known, metaOf } from './known.js';
 import { choose, chosen, filterBy, look, unchoose } from './selection.js';
 import { originText } from './sources.js';
 import { worst } from './states.js';
@@ -142,9 +142,12 @@ function detailOfMember(now) {
 function detailOfService(now) {
   const service = now.services.find((service) => service.key === chosen.key);
   if (!service) return { title: 'Gone', parts: [el('p', 'sum', 'This service has no instances any more.')] };
-  const mine = now.instances.filter((instance) => instance.service === service.name).sort(byWorst);
-  const grade = SERVICE_GRADES[serviceWord(service)];
-  const parts = [el('p', 'sum', stateWord(grade, calledShare(service)))];
+  const mine = service.instances.toSorted(byWorst);
+  const outage = known.outages.get(service.name);
+  const parts = [
+    el('p', 'sum', stateWord(SERVICE_GRADES[service.word], `${service.word}: ${calledShare(service)}`)),
+    outage?.reason ? el('p', 'sum', `Why: ${shown(outage.reason)}.`) : null,
+  ];
   parts.push(
     pairs([
       ['Kept', service.kept ? `${number(service.kept)} as the last known good` : ''],
@@ -153,8 +156,8 @@ function detailOfService(now) {
   );
   if (service.tags.size > 0) parts.push(el('h3', '', 'Tags'), chips([...service.tags].sort(order)));
   parts.push(
-    el('h3', '', 'Its instances'),
-    instanceList(mine, (instance) => `${addressOf(instance)} on ${instance.member.name}`),
+    mine.length > 0 ? el('h3', '', 'Its instances') : null,
+    instanceList(mine, (instance) => `${addressOf(instance)} on ${instance.memberName}`),
     more(mine, `service:${service.name}`),
   );
   const events = known.events.filter((event) => event.service === service.name).slice(0, INSTANCES_MAX);
@@ -162,8 +165,8 @@ function detailOfService(now) {
     parts.push(el('h3', '', 'Its latest events'), steps(events.map((event) => [Date.now() - event.at, event.text])));
   parts.push(
     ...commands(null, [
-      ['Explain its instances', 'explain', shown(mine[0].record.service)],
-      ['Show its events', 'history', shown(mine[0].record.service)],
+      ['Explain its instances', 'explain', shown(service.bareName)],
+      ['Show its events', 'history', shown(service.bareName)],
     ]),
   );
   return { title: service.name, parts };
@@ -179,7 +182,7 @@ function detailOfInstance(now) {
       'p',
       'sum',
       stateWord(instance.state, instanceWord(instance)),
-      el('span', 'quiet', ` ${callWords(instance)}`),
+      el('span', 'quiet', ` ${callsOf(instance).words}`),
     ),
     instance.origin ? null : actionButtons(instance),
   ];
@@ -187,13 +190,13 @@ function detailOfInstance(now) {
   parts.push(
     pairs([
       ['Service', reference(instance.service, () => choose('service', instance.service))],
-      ['Member', instance.origin ? '' : reference(instance.member.name, () => choose('member', instance.memberId))],
+      ['Member', instance.origin ? '' : reference(instance.memberName, () => choose('member', instance.memberId))],
       ['Imported from', originText(instance.origin)],
       ['Address', addressOf(instance), 'is-code'],
       ['Status', [instance.status, shown(instance.record.status?.reason)].filter(Boolean).join(': ')],
       ['Weight', number(instance.weight)],
       ['Version', instance.version],
-      ['Zone', zoneOf(instance) || instance.member.zone],
+      ['Zone', instance.zone],
       ['Group', shown(instance.record.group)],
       ['Namespace', shown(instance.record.namespace)],
       ['Protocol', shown(instance.record.protocol)],
@@ -232,11 +235,10 @@ export function drawDetail(now) {
     instance: detailOfInstance,
     event: detailOfEvent,
   }[chosen.kind](now);
-  const body = el('div', '', ...parts);
   const same = `${chosen.kind} ${chosen.key}`;
   if (chosen.drawn === same) {
     setText(byId('detail-title'), title);
-    renew(place, body);
+    renew(place.lastChild, ...parts);
     return;
   }
   chosen.drawn = same;
@@ -246,6 +248,6 @@ export function drawDetail(now) {
   const close = el('button', 'close', 'Close');
   close.type = 'button';
   close.addEventListener('click', unchoose);
-  place.replaceChildren(el('div', 'detail-head', heading, close), body);
+  place.replaceChildren(el('div', 'detail-head', heading, close), el('div', '', ...parts));
   place.scrollTop = 0;
 }

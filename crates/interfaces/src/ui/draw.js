@@ -21,8 +21,7 @@ export const draw = {
     const wait = first.isDone ? Math.max(0, draw.last + DRAW_EVERY - performance.now()) : 0;
     draw.timer = setTimeout(() => {
       draw.timer = 0;
-      // A hidden page is drawn when it becomes visible.
-      if (!document.hidden) draw.at('change');
+      draw.at('change');
     }, wait);
   },
 

@@ -1,8 +1,7 @@
 // Reads why a member or an instance is in its state, and the values of a member.
 
-import { MEMBERS_EVERY } from './connection.js';
 import { draw } from './draw.js';
-import { link, read, why } from './requests.js';
+import { READ_EVERY, link, read, why } from './requests.js';
 import { MINUTE } from './text.js';
 
 /** The explanations on the page, by their path. */
@@ -11,7 +10,7 @@ const explanations = new Map();
 /** The last explanation at a path; undefined before the first. It is read again when it is old, or `state` differs. */
 function explanation(path, state) {
   const kept = explanations.get(path) ?? {};
-  if (link.word === 'live' && (kept.state !== state || performance.now() - kept.askedAt > MEMBERS_EVERY)) {
+  if (link.word === 'live' && (kept.state !== state || performance.now() - kept.askedAt > READ_EVERY)) {
     explanations.set(path, Object.assign(kept, { state, askedAt: performance.now() }));
     explanations.forEach((old, key) => kept.askedAt - old.askedAt > MINUTE && explanations.delete(key));
     read(path)

@@ -1,27 +1,21 @@
 // What follows from members and instances: counts, services, zones, and the headline.
 
-import { known } from './known.js';
-import { link } from './requests.js';
-import { SERVING, STATES, STATE_WORDS } from './states.js';
+import { idOf, known } from './known.js';
+import { isSilent, link } from './requests.js';
+import { STATES } from './states.js';
 import { count, list, number, order, shown, span } from './text.js';
 
-/** Why an instance is not healthy: `unhealthy_reason` of `/v2`, but without `member_`. Null if it is healthy. */
-function whyOut(instance, member) {
-  if (member.state !== 'reachable') return member.state;
-  if (!instance.isPresent) return 'down';
-  return SERVING.includes(instance.status) ? null : instance.status;
-}
-
-/** The member that an import is shown with. It is not among the members, and only its source judges it. */
-const standIn = (origin) => ({ name: `${shown(origin.node)} (${shown(origin.source)})`, zone: '', state: 'reachable' });
-
-function memberOf({ origin, holder, memberId }) {
-  if (origin) return standIn(origin);
-  const member = known.members.get(memberId);
-  return holder?.state === 'reachable' ? { ...member, ...holder } : member;
-}
+/** The headline counts the services in a state if their names have more characters than this. */
+const NAMES_CHARS_MAX = 60;
 
 export function facts() {
+  const instances = [...known.instances.values()];
+  const ofMember = Map.groupBy(instances, (instance) => instance.memberId);
+  const called = instances.filter((instance) => instance.getsCalls).length;
+  return { ...memberFacts(), services: servicesOf(instances), instances, called, ofMember };
+}
+
+function memberFacts() {
   const states = Object.fromEntries(STATES.map((state) => [state, 0]));
   const zones = new Map();
   // Sorted once: the zones keep this order, and the list of members is quick to sort from it.
@@ -35,54 +29,49 @@ export function facts() {
     zone.lost += member.state === 'reachable' ? 0 : 1;
     zones.set(member.zone, zone);
   }
-  const services = new Map();
-  const instances = [];
-  let called = 0;
-  for (const instance of known.instances.values()) {
-    const member = memberOf(instance);
-    // Instances can arrive before their member. They are displayed once it is known.
-    if (!member) continue;
-    const out = whyOut(instance, member);
-    const isKept = instance.isKept && out !== null;
-    const state = out === null ? instance.status : isKept ? 'kept' : STATE_WORDS.has(out) ? out : 'critical';
-    const getsCalls = (out === null || instance.isLastResort) && instance.weight > 0;
-    const row = { ...instance, member, out, isKept, getsCalls, state };
-    instances.push(row);
-    called += getsCalls ? 1 : 0;
-    const service = services.get(row.service) ?? {
-      key: row.service,
-      name: row.service,
-      all: 0,
-      healthy: 0,
-      called: 0,
-      kept: 0,
-      out: [],
-      tags: new Set(),
-      versions: new Set(),
-    };
-    service.all += 1;
-    if (out !== null) service.out.push(row);
-    service.healthy += out === null ? 1 : 0;
-    service.called += getsCalls ? 1 : 0;
-    service.kept += isKept ? 1 : 0;
-    row.tags.forEach((tag) => service.tags.add(tag));
-    if (row.version) service.versions.add(row.version);
-    services.set(row.service, service);
-  }
-  const ofMember = new Map();
-  for (const row of instances) {
-    const of = ofMember.get(row.memberId) ?? { all: 0, healthy: 0 };
-    of.all += 1;
-    of.healthy += row.out === null ? 1 : 0;
-    ofMember.set(row.memberId, of);
-  }
-  return { states, members, zones, services: [...services.values()], instances, called, ofMember };
+  return { states, members, zones };
 }
 
-/** Whether the displayed data may be outdated. */
-export const isOld = () => known.readAt !== null && (link.word !== 'live' || known.isStale || known.stopped !== null);
+/** The services of these instances, and those that the agent reports as gone. */
+function servicesOf(instances) {
+  const byName = Map.groupBy(instances, (instance) => instance.service);
+  for (const [name, outage] of known.outages) {
+    if (outage.instances === 0 && !byName.has(name)) byName.set(name, []);
+  }
+  return [...byName].map(([name, mine]) => ({
+    key: name,
+    name,
+    /** The name without namespace and group, as commands and routes take it. */
+    bareName: (mine[0]?.record ?? known.outages.get(name)).service,
+    instances: mine,
+    word: serviceWord(mine),
+    all: mine.length,
+    healthy: mine.filter((instance) => !instance.out).length,
+    called: mine.filter((instance) => instance.getsCalls).length,
+    kept: mine.filter((instance) => instance.isKept).length,
+    tags: new Set(mine.flatMap((instance) => instance.tags)),
+    versions: new Set(mine.map((instance) => instance.version).filter(Boolean)),
+  }));
+}
 
-/** The state of the cluster in one sentence. */
+function serviceWord(instances) {
+  if (instances.length === 0) return 'gone';
+  if (!instances.some((instance) => instance.getsCalls && !instance.out)) return 'down';
+  return instances.some((instance) => instance.out) ? 'degraded' : 'up';
+}
+
+/** The states of a service, the worst first, each with the state whose colour and shape it gets. */
+export const SERVICE_GRADES = { down: 'critical', gone: 'down', degraded: 'warning', up: 'passing' };
+
+export const serviceRank = (service) => Object.keys(SERVICE_GRADES).indexOf(service.word);
+
+/** Whether the displayed data may be outdated. */
+export const isOld = () =>
+  known.readAt !== null && (link.word !== 'live' || isSilent() || known.isStale || known.stopped !== null);
+
+const are = (n) => (isOld() ? ['was', 'were'] : ['is', 'are'])[n === 1 ? 0 : 1];
+
+/** The state of the cluster in a few short sentences. */
 export function headline(now) {
   const all = known.members.size;
   if (known.readAt === null) {
@@ -92,27 +81,6 @@ export function headline(now) {
       ] ?? ''
     );
   }
-  const are = (n) => (isOld() ? ['was', 'were'] : ['is', 'are'])[n === 1 ? 0 : 1];
-  const named = (word) => {
-    const names = now.services
-      .filter((service) => serviceWord(service) === word)
-      .map((service) => service.name)
-      .sort(order);
-    return names.length > 0 && `${list(names)} ${are(names.length)} ${word}`;
-  };
-  const total = now.services.length;
-  const gone = troubles(now)
-    .filter((service) => service.all === 0)
-    .map((service) => service.name);
-  const services =
-    [named('down'), named('degraded'), gone.length > 0 && `${list(gone)} ${are(gone.length)} gone`]
-      .filter(Boolean)
-      .join('; ') ||
-    (total === 0
-      ? `No service ${are(1)} registered`
-      : total === 1
-        ? named('up')
-        : `All ${number(total)} services ${are(total)} up`);
   const reachable = now.states.reachable;
   const share = reachable === all && all > 1 ? 'All' : `${number(reachable)} of`;
   const members = `${share} ${count(all, 'member', 'members')} ${are(reachable)} reachable`;
@@ -125,37 +93,21 @@ export function headline(now) {
     .filter(([, outage]) => outage.failover)
     .map(([name, outage]) => `${name} to ${shown(outage.failover)}`);
   const failover = moved.length > 0 ? ` Failover: ${list(moved)}.` : '';
-  return `${isOld() ? 'When last known: ' : ''}${services}.${failover} ${members}${split}${restarting}.${imports}`;
+  const services = `${isOld() ? 'When last known: ' : ''}${aboutServices(now.services)}`;
+  return `${services}.${failover} ${members}${split}${restarting}.${imports}`;
 }
 
-export const serviceWord = (service) =>
-  service.healthy === 0 ? 'down' : service.healthy < service.all ? 'degraded' : 'up';
-
-export const SERVICE_GRADES = { down: 'critical', degraded: 'warning', up: 'passing' };
-
-/** The services that are down or degraded, and those that the agent reports as gone. */
-export function troubles(now) {
-  const lastOfService = new Map(
-    known.events
-      .filter((event) => event.kind.startsWith('service_'))
-      .reverse()
-      .map((event) => [event.service, event]),
-  );
-  const listed = new Set(now.services.map((service) => service.name));
-  const gone = [...known.outages.keys()]
-    .filter((name) => !listed.has(name))
-    .map((name) => ({ name, all: 0, healthy: 0, out: [] }));
-  const all = [...now.services.filter((service) => service.out.length > 0), ...gone].map((service) => {
-    const last = lastOfService.get(service.name);
-    return { ...service, lost: last?.kind === 'service_lost' ? last : null };
-  });
-  return all.sort(
-    (a, b) =>
-      (a.healthy > 0) - (b.healthy > 0) ||
-      (a.all === 0) - (b.all === 0) ||
-      (b.lost?.at ?? 0) - (a.lost?.at ?? 0) ||
-      order(a.name, b.name),
-  );
+function aboutServices(services) {
+  const about = (word) => {
+    const names = services.filter((service) => service.word === word).map((service) => service.name);
+    const named = list(names.sort(order));
+    const subject = named.length > NAMES_CHARS_MAX ? count(names.length, 'service', 'services') : named;
+    return names.length > 0 && `${subject} ${are(names.length)} ${word}`;
+  };
+  const troubles = ['down', 'degraded', 'gone'].map(about).filter(Boolean);
+  if (troubles.length > 0) return troubles.join('; ');
+  if (services.length === 0) return `No service ${are(1)} registered`;
+  return services.length === 1 ? about('up') : `All ${number(services.length)} services ${are(2)} up`;
 }
 
 /** Time since a member was last heard from, as last read. Without a connection, the time since then is added. */
@@ -166,19 +118,27 @@ export function age(member) {
   return span(member.heard + since);
 }
 
-export const label = (instance) => `${instance.service} on ${instance.member.name}`;
+export const label = (instance) => `${instance.service} on ${instance.memberName}`;
 
-/** Whether an instance gets calls, in the words of `tidings explain`. */
-export function callWords({ getsCalls, isKept, isLastResort, out, weight }) {
-  if ((out === null || isLastResort) && weight === 0) return 'gets no calls, because its weight is 0';
-  if (getsCalls) return isKept ? 'gets calls: it is kept, and no instance is healthy' : 'gets calls';
-  return isKept ? 'gets no calls while another instance is healthy; it is kept in reserve' : 'gets no calls';
+/** Tells an instance from all others. The default id has the service and the member already. */
+export function fullName(instance) {
+  const id = idOf(instance);
+  return id.startsWith(`${instance.service}@${instance.memberName}:`) ? id : `${id} of ${label(instance)}`;
 }
 
-export const calledShare = ({ called, all }) =>
-  `${number(called)} of ${count(all, 'instance', 'instances')} ${called === 1 ? 'gets' : 'get'} calls`;
-
-export function instanceWord(instance) {
-  if (instance.isKept) return instance.getsCalls ? 'kept, gets calls' : 'kept in reserve';
-  return instance.out && instance.out !== instance.status ? `member ${instance.out}` : instance.status;
+/** Whether an instance gets calls: `cell` as `tidings get` says it, and `words` as `tidings explain` does. */
+export function callsOf({ isOffered, getsCalls, isKept }) {
+  if (getsCalls && isKept) return { cell: 'yes, kept', words: 'gets calls: it is kept, and no instance is healthy' };
+  if (getsCalls) return { cell: 'yes', words: 'gets calls' };
+  if (isOffered) return { cell: 'no, weight 0', words: 'gets no calls, because its weight is 0' };
+  if (!isKept) return { cell: 'no', words: 'gets no calls' };
+  return { cell: 'no, in reserve', words: 'gets no calls while another instance is healthy; it is kept in reserve' };
 }
+
+export function calledShare({ called, all }) {
+  if (all === 0) return 'no instance is left';
+  const verb = called === 1 || all === 1 ? 'gets' : 'get';
+  return `${number(called)} of ${count(all, 'instance', 'instances')} ${verb} calls`;
+}
+
+export const instanceWord = (instance) => instance.out ?? instance.status;

@@ -1,6 +1,6 @@
 // What the agent has told: its members, instances and past events.
 
-import { STATES } from './states.js';
+import { STATES, STATE_WORDS } from './states.js';
 import { shown } from './text.js';
 
 /** Maximum number of events in the list. Older ones are dropped. */
@@ -12,8 +12,6 @@ export const known = {
   members: new Map(),
   /** Instances by the id of their member and their own id. */
   instances: new Map(),
-  /** The services that have kept instances. Only the agent knows whether those get calls. */
-  keptServices: new Set(),
   /** Whether the agent reports that its view may be outdated. */
   isStale: false,
   stopped: null,
@@ -22,16 +20,15 @@ export const known = {
   /** The events that the agent has kept, the newest first. Their times are by the clock of the browser. */
   events: [],
   completeSince: Infinity,
-  eventsSeen: 0,
   /** The services without a healthy instance, by name. Those that are gone have no instances. */
   outages: new Map(),
   /** The sources of imports, as `/v2/sources` has them. */
   sources: [],
 };
 
-const placeOf = (memberId, id) => `${memberId}\u0000${id}`;
+export const placeOf = (memberId, id) => `${memberId}\u0000${id}`;
 
-export function takeMember(member) {
+function takeMember(member) {
   if (typeof member?.member_id !== 'string') return;
   const state = STATES.includes(member.state) ? member.state : 'left';
   known.members.set(member.member_id, {
@@ -40,6 +37,7 @@ export function takeMember(member) {
     zone: shown(member.zone),
     addr: shown(member.addr),
     software: shown(member.software),
+    tags: Object.entries(member.tags ?? {}).map((pair) => shown(pair.join('='))),
     isSelf: member.is_self === true,
     heard: typeof member.evidence_ms === 'number' ? member.evidence_ms : null,
     state,
@@ -56,31 +54,45 @@ function serviceOf(record) {
 }
 
 /** Runs for thousands of instances before the page appears. So what only the details need stays in `record`. */
-function takeInstance(memberId, record, isPresent, verdict, origin, holder) {
+function takeInstance(listed) {
+  const { record, origin, member_id: memberId } = listed;
   if (typeof record?.id !== 'string') return;
   const key = placeOf(memberId, record.id);
+  const status = shown(record.status?.state) || 'passing';
+  const weight = Number(record.weight) || 0;
+  const out = listed.healthy ? null : shown(listed.unhealthy_reason).replace('member_', 'member ');
+  const isKept = listed.kept === true && out !== null;
   known.instances.set(key, {
     key,
     memberId,
+    // The member of an import is not among the members.
+    memberName: origin ? `${shown(origin.node)} (${shown(origin.source)})` : shown(listed.member),
+    memberState: listed.member_state,
     record,
+    origin,
     service: serviceOf(record),
-    status: shown(record.status?.state) || 'passing',
-    weight: Number(record.weight) || 0,
+    zone: shown(record.zone ?? listed.inherited_zone),
+    status,
+    weight,
     version: shown(record.version),
     tags: Array.isArray(record.tags) ? record.tags.map(shown) : [],
-    isPresent,
-    isKept: verdict?.isKept === true,
-    isLastResort: verdict?.isLastResort === true,
-    origin,
-    holder,
+    /** Why the instance is not healthy; null if it is. */
+    out,
+    isKept,
+    /** The agent's verdict. It leaves the weight to the caller, as `tidings get` does. */
+    isOffered: listed.gets_calls === true,
+    getsCalls: listed.gets_calls === true && weight > 0,
+    state: isKept ? 'kept' : stateOf(out ?? status),
   });
 }
 
-/** The member that an entry without a lease is shown with. During a hand-over, the real one is lost or has left. */
-const holderOf = (name, zone, state = 'reachable') => ({ name: shown(name), zone: shown(zone), state });
+/** The state whose colour and shape an instance gets for this status, or for this reason to be out. */
+function stateOf(reason) {
+  const word = reason.replace('member ', '');
+  return STATE_WORDS.has(word) ? word : 'critical';
+}
 
 export const idOf = (instance) => shown(instance.record.id);
-export const zoneOf = (instance) => shown(instance.record.zone);
 
 export function addressOf({ record }) {
   const host = shown(record.address?.host);
@@ -91,79 +103,18 @@ export function addressOf({ record }) {
 export const metaOf = (instance) =>
   Object.entries(instance.record.meta ?? {}).map(([key, value]) => [shown(key), shown(value)]);
 
-export function takeView(view) {
+/** Takes an answer of `/v2/members`. */
+export function takeMembers(answer) {
   known.members.clear();
-  known.instances.clear();
-  for (const member of view.members ?? []) takeMember(member);
-  known.keptServices.clear();
-  for (const listed of view.instances ?? []) {
-    const verdict = listed.kept === true ? { isKept: true, isLastResort: listed.gets_calls === true } : null;
-    if (verdict) known.keptServices.add(serviceOf(listed.record));
-    const isPresent = listed.unhealthy_reason !== 'member_down';
-    const holder = 'entry_zone' in listed ? holderOf(listed.member, listed.entry_zone, listed.member_state) : null;
-    takeInstance(listed.member_id, listed.record, isPresent, verdict, listed.origin, holder);
-  }
-  known.isStale = view.stale === true;
+  for (const member of answer.members ?? []) takeMember(member);
+  known.isStale = answer.stale === true;
   known.readAt = performance.now();
 }
 
-const hasKept = (record) => Boolean(record) && known.keptServices.has(serviceOf(record));
-
-const ownsOneOfAKeptService = (id) =>
-  known.keptServices.size > 0 &&
-  [...known.instances.values()].some((one) => one.memberId === id && known.keptServices.has(one.service));
-
-/** Applies an event to the data. Returns whether the whole view must be read again. */
-export function takeEvent(event) {
-  known.eventsSeen += 1;
-  const id = event.member?.member_id ?? event.member_id;
-  switch (event.event) {
-    case 'member_up':
-    case 'member_changed':
-    case 'member_down': {
-      const before = known.members.get(id);
-      takeMember(event.member);
-      return before?.state !== event.member?.state && ownsOneOfAKeptService(id);
-    }
-    case 'member_left':
-    case 'member_forgotten':
-      known.members.delete(id);
-      return ownsOneOfAKeptService(id);
-    case 'service_up':
-    case 'service_changed': {
-      const before = known.instances.get(placeOf(id, event.instance));
-      const isPresent = event.event === 'service_up' || before?.isPresent !== false;
-      const holder = event.entry ? holderOf(event.member_name, known.members.get(id)?.zone) : null;
-      takeInstance(id, event.record, isPresent, before, event.origin, holder);
-      return hasKept(event.record) && before?.status !== event.record.status?.state;
-    }
-    case 'service_down':
-      if (event.reason === 'member_down')
-        takeInstance(id, event.record, false, known.instances.get(placeOf(id, event.instance)));
-      else known.instances.delete(placeOf(id, event.instance));
-      // The event does not say whether self-preservation keeps the instances of a member that is down.
-      return event.reason === 'member_down' || hasKept(event.record);
-    case 'partition_suspected':
-      if (known.agent) known.agent.partition = event;
-      return true;
-    case 'partition_over':
-      if (known.agent) delete known.agent.partition;
-      return true;
-    case 'isolated':
-    case 'rejoined':
-      if (known.agent) known.agent.isolated = event.event === 'isolated';
-      known.isStale = event.event === 'isolated';
-      return true;
-    case 'ready':
-    case 'mass_drop':
-    case 'mass_drop_over':
-    case 'drained':
-    case 'fatal':
-    case 'lagged':
-      return true;
-    default:
-      return false;
-  }
+export function takeView(view) {
+  takeMembers(view);
+  known.instances.clear();
+  for (const listed of view.instances ?? []) takeInstance(listed);
 }
 
 /** How grave each kind of kept event is, as the state whose colour and shape it gets. All others are good news. */
@@ -184,10 +135,11 @@ const GRADES = {
   instance_removed: 'left',
 };
 
-export function takeHistory(answer) {
+/** Takes an answer of `/v2/history`, whose events follow the `earlier` ones. */
+export function takeHistory({ earlier, answer }) {
   const offset = Date.now() - answer.now_ms;
   const added = answer.events
-    .filter((event) => event.number > (known.events[0]?.number ?? 0))
+    .filter((event) => event.number > (earlier[0]?.number ?? 0))
     .map((event) => ({
       key: `${event.number}`,
       number: event.number,
@@ -199,7 +151,7 @@ export function takeHistory(answer) {
       memberId: event.member_id,
       place: event.instance && placeOf(event.member_id, event.instance),
     }));
-  known.events = [...added.reverse(), ...known.events].slice(0, EVENTS_MAX);
+  known.events = [...added.reverse(), ...earlier].slice(0, EVENTS_MAX);
   known.outages = new Map((answer.outages ?? []).map((outage) => [serviceOf(outage), outage]));
   known.completeSince = answer.complete_since_ms + offset;
 }

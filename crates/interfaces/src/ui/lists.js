@@ -1,7 +1,7 @@
 // The lists and their columns. `sort` compares two rows: the worst comes first, or the first by name.
 
-import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
-import { addressOf, idOf, known, metaOf, zoneOf } from './known.js';
+import { SERVICE_GRADES, age, callsOf, instanceWord, label, serviceRank } from './facts.js';
+import { addressOf, idOf, known, metaOf } from './known.js';
 import { worst } from './states.js';
 import { number, order, timeOf } from './text.js';
 
@@ -15,16 +15,16 @@ export const LISTS = {
       {
         title: 'State',
         width: 'c-state',
-        cell: (s) => ({ draw: 'state', value: SERVICE_GRADES[serviceWord(s)], word: serviceWord(s) }),
-        sort: (a, b) => a.healthy / a.all - b.healthy / b.all,
+        cell: (s) => ({ draw: 'state', value: SERVICE_GRADES[s.word], word: s.word }),
+        sort: (a, b) => serviceRank(a) - serviceRank(b) || calledPart(a) - calledPart(b),
       },
       { title: 'Service', cell: (s) => ({ draw: 'pick', value: s.name }), sort: (a, b) => order(a.name, b.name) },
       {
-        title: 'Healthy',
+        title: 'Get calls',
         width: 'c-meter',
         near: true,
-        cell: (s) => ({ draw: 'meter', value: s.healthy, of: s.all }),
-        sort: (a, b) => a.healthy / a.all - b.healthy / b.all,
+        cell: (s) => ({ draw: 'meter', value: s.called, of: s.all }),
+        sort: (a, b) => calledPart(a) - calledPart(b),
       },
       {
         title: 'Kept',
@@ -56,7 +56,7 @@ export const LISTS = {
       service: s.name,
       tag: [...s.tags],
       version: [...s.versions],
-      state: serviceWord(s),
+      state: s.word,
     }),
     kind: 'service',
   },
@@ -68,13 +68,20 @@ export const LISTS = {
         title: 'Status',
         width: 'c-status',
         cell: (i) => ({ draw: 'state', value: i.state, word: instanceWord(i) }),
-        sort: (a, b) => worst(a.state) - worst(b.state),
+        sort: (a, b) => worst(a.state) - worst(b.state) || a.getsCalls - b.getsCalls,
       },
       {
         title: 'Instance',
         cell: (i) => ({ draw: 'pick', value: label(i) }),
         sort: (a, b) => order(label(a), label(b)),
       },
+      {
+        title: 'Calls',
+        width: 'c-calls',
+        cell: (i) => ({ draw: 'state', value: callsGrade(i), word: callsOf(i).cell }),
+        sort: (a, b) => a.getsCalls - b.getsCalls,
+      },
+      { title: 'Zone', width: 'c-mid', near: true, cell: (i) => text(i.zone), sort: (a, b) => order(a.zone, b.zone) },
       {
         title: 'Address',
         width: 'c-address',
@@ -102,13 +109,13 @@ export const LISTS = {
     rows: (now) => now.instances,
     key: (i) => i.key,
     fields: (i) => ({
-      state: [i.state, i.getsCalls ? '' : 'out', i.out ? '' : 'healthy', i.member.state],
+      state: [i.state, i.getsCalls ? '' : 'out', i.out ? '' : 'healthy', i.memberState],
       status: i.status,
       id: idOf(i),
       name: idOf(i),
       service: i.service,
-      member: i.member.name,
-      zone: [zoneOf(i), i.member.zone],
+      member: i.memberName,
+      zone: i.zone,
       tag: i.tags,
       version: i.version,
       address: addressOf(i),
@@ -144,8 +151,8 @@ export const LISTS = {
         width: 'c-small',
         near: true,
         isNumber: true,
-        cell: (m, now) => text(share(now.ofMember.get(m.id))),
-        sort: (a, b, now) => (now.ofMember.get(b.id)?.all ?? 0) - (now.ofMember.get(a.id)?.all ?? 0),
+        cell: (m, now) => text(healthyShare(now.ofMember.get(m.id) ?? [])),
+        sort: (a, b, now) => (now.ofMember.get(b.id)?.length ?? 0) - (now.ofMember.get(a.id)?.length ?? 0),
       },
       {
         title: 'Address',
@@ -200,5 +207,13 @@ export const LISTS = {
   },
 };
 
-const share = (of) =>
-  of ? (of.healthy === of.all ? number(of.all) : `${number(of.healthy)} of ${number(of.all)}`) : '';
+const calledPart = (service) => service.called / (service.all || 1);
+
+/** A healthy instance without calls looks like one in maintenance: both are out on purpose. */
+const callsGrade = ({ out, getsCalls, state }) => (out ? state : getsCalls ? 'passing' : 'maintenance');
+
+function healthyShare(instances) {
+  const healthy = instances.filter((instance) => !instance.out).length;
+  if (healthy < instances.length) return `${number(healthy)} of ${number(instances.length)}`;
+  return healthy > 0 ? number(healthy) : '';
+}

@@ -39,6 +39,7 @@ const FILES: &[PageFile] = &[
     module!("action-dialog.js"),
     module!("actions.js"),
     module!("announcements.js"),
+    module!("changes.js"),
     module!("commands.js"),
     module!("connection.js"),
     module!("details.js"),

@@ -1,89 +1,57 @@
 // The notices about the agent and the cluster as a whole, such as a partition.
 
-import { byId, el } from './elements.js';
+import { byId, el, renew } from './elements.js';
 import { known } from './known.js';
 import { link } from './requests.js';
 import { NAMED_MAX, count, list, number, order, span } from './text.js';
 
-/** The notices for the current state. Each has a key, by which a notice that is on the page already is found. */
-function notices(now) {
-  const all = [];
-  if (known.readAt !== null && link.word === 'lost') {
-    all.push({
-      key: `lost ${link.trouble}`,
-      grade: 'bad',
-      title: 'The agent is lost: this data is old',
-      build: (box) => {
-        const age = el('b', '', span(performance.now() - known.readAt));
-        age.dataset.old = '';
-        box.append(
-          el('p', '', 'The displayed data is ', age, ` old. ${link.trouble ? `Last error: ${link.trouble}.` : ''}`),
-        );
-      },
-    });
-  } else if (known.readAt === null && link.word === 'lost') {
-    all.push({
-      key: `never ${link.trouble}`,
-      grade: 'bad',
-      title: 'The agent does not answer',
-      words: link.trouble ? `Last error: ${link.trouble}.` : '',
-    });
+export function drawNotices(now) {
+  const draining = 'It accepts no new work, and leaves when its current work is finished.';
+  renew(
+    byId('notices'),
+    aboutLink(),
+    aboutMember(),
+    known.agent?.partition && aboutPartition(sidesOf(now)),
+    aboutKept(now),
+    known.agent?.draining && notice('note', 'This member is draining', draining),
+  );
+}
+
+/** A notice of the grade `bad`, `warn` or `note`. Each part is a paragraph. */
+export function notice(grade, title, ...parts) {
+  const paragraphs = parts.filter(Boolean).map((part) => el('p', '', part));
+  return el('section', `notice is-${grade}`, el('div', '', el('h2', '', title), ...paragraphs));
+}
+
+function aboutLink() {
+  if (link.word !== 'lost') return null;
+  const error = `Last error: ${link.trouble}.`;
+  if (known.readAt === null) return notice('bad', 'The agent does not answer', error);
+  const age = `The displayed data is ${span(performance.now() - known.readAt)} old.`;
+  return notice('bad', 'The agent is lost: this data is old', `${error} ${age}`);
+}
+
+function aboutMember() {
+  const last = 'The displayed data is the last that it had.';
+  if (known.stopped !== null) return notice('bad', 'The agent’s member has stopped', `${known.stopped}. ${last}`);
+  if (known.agent?.isolated) {
+    const words = `No other member answers it. ${last} Its last known good instances stay in use.`;
+    return notice('bad', 'This member is cut off from all others', words);
   }
-  if (known.stopped !== null) {
-    all.push({
-      key: `stopped ${known.stopped}`,
-      grade: 'bad',
-      title: 'The agent’s member has stopped',
-      words: `${known.stopped}. The displayed data is the last that it had.`,
-    });
-  } else if (known.agent?.isolated) {
-    all.push({
-      key: 'isolated',
-      grade: 'bad',
-      title: 'This member is cut off from all others',
-      words:
-        'No other member answers it. The displayed data is the last that it had. Its last known good instances stay in use.',
-    });
-  } else if (known.isStale) {
-    all.push({
-      key: 'joining',
-      grade: 'warn',
-      title: 'This member has not joined yet',
-      words: 'The displayed data may be incomplete.',
-    });
-  }
-  if (known.agent?.partition) {
-    const split = sidesOf(now);
-    all.push({
-      key: `split ${JSON.stringify(split)}`,
-      grade: 'bad',
-      title: 'A network partition is suspected',
-      build: (box) => buildSplit(box, split),
-      beside: () => halves(split),
-    });
-  }
-  const kept = now.services
-    .filter((service) => service.kept > 0)
-    .map((service) => service.name)
-    .sort(order);
-  if (kept.length > 0) {
-    const total = now.services.reduce((sum, service) => sum + service.kept, 0);
-    all.push({
-      key: `kept ${total} ${kept.join()}`,
-      grade: 'warn',
-      title: `${count(total, 'instance is', 'instances are')} kept as the last known good`,
-      words: `So many instances were lost at once that a network problem is likelier than a crash: ${list(kept)}. They get calls if no healthy instance is left.`,
-    });
-  }
-  if (known.agent?.draining) {
-    all.push({
-      key: 'draining',
-      grade: 'note',
-      title: 'This member is draining',
-      words: 'It accepts no new work, and leaves when its current work is finished.',
-    });
-  }
-  return all;
+  return known.isStale && notice('warn', 'This member has not joined yet', 'The displayed data may be incomplete.');
+}
+
+function aboutKept(now) {
+  const services = now.services.filter((service) => service.kept > 0);
+  if (services.length === 0) return null;
+  const total = services.reduce((sum, service) => sum + service.kept, 0);
+  const names = list(services.map((service) => service.name).sort(order));
+  return notice(
+    'warn',
+    `${count(total, 'instance is', 'instances are')} kept as the last known good`,
+    `So many instances were lost at once that a network problem is likelier than a crash: ${names}. ` +
+      'They get calls if no healthy instance is left.',
+  );
 }
 
 /** The members on each side of a partition now. The agent reports only those of the moment when it suspected it. */
@@ -100,16 +68,16 @@ function sidesOf(now) {
   return { lost: lost.length, kept: known.members.size - lost.length, names: lost.slice(0, NAMED_MAX), zones };
 }
 
-function buildSplit(box, split) {
+function aboutPartition(split) {
   const names = split.lost > 0 ? ` (${split.names.join(', ')}${split.names.length < split.lost ? ', …' : ''})` : '';
-  box.append(
-    el(
-      'p',
-      '',
-      `${count(split.lost, 'member', 'members')} cannot be reached${names}; ${number(split.kept)} on this side can. ` +
-        'No member is declared down meanwhile, and both sides will find each other again.',
-    ),
+  const box = notice(
+    'bad',
+    'A network partition is suspected',
+    `${count(split.lost, 'member', 'members')} cannot be reached${names}; ${number(split.kept)} on this side can. ` +
+      'No member is declared down meanwhile, and both sides will find each other again.',
   );
+  box.append(halves(split));
+  return box;
 }
 
 function halves(split) {
@@ -147,24 +115,4 @@ function halves(split) {
   if (split.zones.length !== 1) line('All', split);
   table.append(el('caption', 'unseen', 'Members on each side of the partition, by zone'), el('thead', '', head), body);
   return table;
-}
-
-export function drawNotices(now) {
-  const place = byId('notices');
-  const wanted = notices(now);
-  const there = new Map([...place.children].map((box) => [box.dataset.key, box]));
-  const boxes = wanted.map((one) => {
-    const box = there.get(one.key);
-    if (box) return box;
-    const words = el('div', '', el('h2', '', one.title));
-    const fresh = el('section', `notice is-${one.grade}`, words);
-    if (one.build) one.build(words);
-    else if (one.words) words.append(el('p', '', one.words));
-    if (one.beside) fresh.append(one.beside());
-    fresh.dataset.key = one.key;
-    return fresh;
-  });
-  if (boxes.length !== place.children.length || boxes.some((box, index) => place.children[index] !== box)) {
-    place.replaceChildren(...boxes);
-  }
 }

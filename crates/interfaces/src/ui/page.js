@@ -2,11 +2,11 @@
 
 import { listenToActions } from './action-dialog.js';
 import { say } from './announcements.js';
-import { keepReading, stayConnected } from './connection.js';
+import { stayConnected } from './connection.js';
 import { drawDetail } from './details.js';
 import { draw } from './draw.js';
 import { byId, setText } from './elements.js';
-import { headline } from './facts.js';
+import { headline, isOld } from './facts.js';
 import { drawLink, drawTitle } from './header.js';
 import { drawNotices } from './notices.js';
 import { drawHour, drawMap, drawTiles, listenToMap } from './overview.js';
@@ -16,9 +16,11 @@ import { drawRows, drawTabs, rows } from './table.js';
 import { drawTroubles } from './troubles.js';
 
 function drawPage(now) {
+  drawTitle(now);
+  // The rest of a hidden page is drawn when it becomes visible.
+  if (document.hidden) return;
   drawLink();
   setText(byId('headline'), headline(now));
-  drawTitle(now);
   drawNotices(now);
   drawTiles(now);
   drawTroubles(now);
@@ -81,8 +83,8 @@ function begin() {
   });
   draw.page = drawPage;
   draw.at('change');
-  setInterval(drawLink, 1000);
-  keepReading();
+  // No answer causes a drawing while the agent is silent or lost.
+  setInterval(() => (isOld() ? draw.soon() : drawLink()), 1000);
   stayConnected();
 }
 

@@ -5,9 +5,17 @@ import { shown } from './text.js';
 const API = '../v2';
 /** A request without a response within this time has failed. */
 export const ANSWER_MAX = 10000;
+/** Interval at which a visible page reads the members. No event says when a member was last heard from. */
+export const READ_EVERY = 4000;
+/** After this time without a word from the agent, the data is marked as old. */
+const SILENT_AFTER = 6000;
 const TOKEN = 'tidings-token';
 
 export const link = { word: 'connecting', heardAt: null, retryAt: null, failed: 0, trouble: '' };
+
+/** Whether the agent has not answered for a while, although no request has failed yet. A hidden page asks rarely. */
+export const isSilent = () =>
+  link.word === 'live' && !document.hidden && performance.now() - link.heardAt >= SILENT_AFTER;
 
 export class Refused extends Error {
   constructor(status, message, code) {
@@ -35,8 +43,8 @@ export function keepToken(text) {
 }
 
 /** Sends a request, with `body` as JSON. Throws `Refused` if the agent answers with an error. */
-export async function ask(path, { signal, accept = 'application/json', method = 'GET', body, bearer = token() } = {}) {
-  const headers = { accept };
+export async function ask(path, { signal, method = 'GET', body, bearer = token() } = {}) {
+  const headers = { accept: 'application/json' };
   if (bearer) headers.authorization = `Bearer ${bearer}`;
   if (body) headers['content-type'] = 'application/json';
   const request = { method, headers, body: JSON.stringify(body), signal };
@@ -48,8 +56,8 @@ export async function ask(path, { signal, accept = 'application/json', method = 
   throw new Refused(response.status, message, told?.error?.code);
 }
 
-export async function read(path) {
-  const response = await ask(path, { signal: AbortSignal.timeout(ANSWER_MAX) });
+export async function read(path, answerMax = ANSWER_MAX) {
+  const response = await ask(path, { signal: AbortSignal.timeout(answerMax) });
   return JSON.parse(await response.text());
 }
 

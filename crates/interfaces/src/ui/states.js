@@ -1,7 +1,6 @@
 // The states of members and instances, and their order of gravity.
 
 export const STATES = ['reachable', 'suspect', 'unreachable', 'down', 'left'];
-export const SERVING = ['passing', 'warning'];
 
 /** All states of members and instances, the worst first. */
 const WORST = [

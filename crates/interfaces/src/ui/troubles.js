@@ -1,61 +1,80 @@
-// The notices about services that are down or degraded.
+// The notices about services that are down, gone or degraded.
 
 import { byId, el, reference, renew } from './elements.js';
 import { explanationOfInstance } from './explanations.js';
-import { callWords, calledShare, label, serviceWord, troubles } from './facts.js';
+import { calledShare, callsOf, fullName, serviceRank } from './facts.js';
 import { known } from './known.js';
 import { choose, showOnly } from './selection.js';
 import { originText } from './sources.js';
-import { list, shown, when } from './text.js';
+import { count, order, shown, when } from './text.js';
 
 /** Maximum number of services in trouble that are described above the list. */
 const TROUBLES_MAX = 3;
+/** Maximum number of failed checks in a notice. The details have all. */
+const CHECKS_MAX = 2;
+/** A step about a check that fails now. The other steps are about warnings, past failures and operators' changes. */
+const FAILING_CHECK = /^its check (".*?" )?turned critical/;
 
 export function drawTroubles(now) {
   const all = troubles(now);
-  const rest = all.slice(TROUBLES_MAX).map((service) => service.name);
-  const also = rest.length > 0 ? el('p', 'also', `Also down or degraded: ${list(rest)}.`) : null;
-  renew(byId('troubles'), el('div', '', ...all.slice(0, TROUBLES_MAX).map(trouble), also));
+  const rest = count(all.length - TROUBLES_MAX, 'more service is', 'more services are');
+  const also = reference(`${rest} not up`, () => showOnly('services', ''));
+  const notices = all.slice(0, TROUBLES_MAX).map(trouble);
+  renew(byId('troubles'), ...notices, all.length > TROUBLES_MAX ? el('p', 'also', also) : null);
 }
 
-/** Says since when a service is down or degraded, and why. */
-function trouble(service) {
-  const places = new Set(service.lost ? [service.lost.place] : service.out.map((instance) => instance.key));
-  // The trouble began with the oldest event after which one of these instances never got calls again.
-  let cause;
-  for (const event of known.events.filter((event) => event.kind.startsWith('instance_') && places.has(event.place))) {
-    if (event.kind === 'instance_healthy' || event.kind === 'instance_registered') places.delete(event.place);
-    if (places.has(event.place)) cause = event;
-  }
-  const instance = service.out.find((out) => out.key === cause?.place) ?? service.out[0];
-  const told = instance && explanationOfInstance(instance);
-  const outage = known.outages.get(service.name);
-  const since = service.lost ?? cause;
-  const checks = instance?.member.state === 'reachable' ? (told?.history ?? []) : [];
-  return el(
-    'section',
-    `notice is-${service.healthy === 0 ? 'bad' : 'warn'}`,
-    el(
-      'div',
-      '',
-      el(
-        'h2',
-        '',
-        `${service.name} ${since ? `has been ${serviceWord(service)} since ${when(since.at)}` : `is ${serviceWord(service)}; this agent has no event that says since when`}`,
-      ),
-      el(
-        'p',
-        '',
-        instance
-          ? `${label(instance)} ${callWords(instance)}.${told?.reason ? ` Why: ${shown(told.reason)}.` : ''}`
-          : `${shown(outage?.reason) || 'It has no instance'}.`,
-      ),
-      instance?.origin ? el('p', '', `It is imported from ${originText(instance.origin)}.`) : null,
-      outage?.failover ? el('p', '', `Lookups with failover go to the region ${shown(outage.failover)}.`) : null,
-      ...checks.slice(0, 2).map((step) => el('p', 'output', shown(step.what))),
-      instance
-        ? reference(calledShare(service), () => choose('service', service.name))
-        : reference('Its events', () => showOnly('events', `service:${service.name}`)),
-    ),
+/** The services that are not up, the worst and latest first. `lost` is the event with which an outage began. */
+function troubles(now) {
+  const ofServices = known.events.filter((event) => event.kind.startsWith('service_'));
+  const lastOfService = new Map(ofServices.reverse().map((event) => [event.service, event]));
+  const withLoss = (service) => {
+    const last = lastOfService.get(service.name);
+    return { ...service, lost: last?.kind === 'service_lost' ? last : null };
+  };
+  const all = now.services.filter((service) => service.word !== 'up').map(withLoss);
+  return all.sort(
+    (a, b) => serviceRank(a) - serviceRank(b) || (b.lost?.at ?? 0) - (a.lost?.at ?? 0) || order(a.name, b.name),
   );
+}
+
+/** Says since when a service is not up, and why. */
+function trouble(service) {
+  const blamed = service.instances.filter((instance) => instance.out || service.word === 'down');
+  const since = service.lost ?? firstSetback(blamed);
+  const instance = blamed.find(({ key }) => key === since?.place) ?? blamed[0];
+  const outage = known.outages.get(service.name);
+  const title = since ? `has been ${service.word} since ${when(since.at)}` : `is ${service.word}`;
+  const words = el(
+    'div',
+    '',
+    el('h2', '', `${service.name} ${title}`),
+    ...(instance ? causeOf(instance) : [el('p', '', `${shown(outage?.reason) || 'It has no instance'}.`)]),
+    outage?.failover ? el('p', '', `Lookups with failover go to the region ${shown(outage.failover)}.`) : null,
+    instance
+      ? reference(calledShare(service), () => choose('service', service.name))
+      : reference('Its events', () => showOnly('events', `service:${service.name}`)),
+  );
+  return el('section', `notice is-${service.word === 'degraded' ? 'warn' : 'bad'}`, words);
+}
+
+/** The oldest bad event after which one of these instances was never healthy again. */
+function firstSetback(instances) {
+  const places = new Set(instances.filter((instance) => instance.out).map((instance) => instance.key));
+  let setback;
+  for (const event of known.events) {
+    if (event.kind === 'instance_healthy' || event.kind === 'instance_registered') places.delete(event.place);
+    if (event.kind.startsWith('instance_') && event.grade !== 'passing' && places.has(event.place)) setback = event;
+  }
+  return setback;
+}
+
+function causeOf(instance) {
+  const told = explanationOfInstance(instance);
+  const why = told?.reason ? ` Why: ${shown(told.reason)}.` : '';
+  const checks = (told?.history ?? []).filter((step) => FAILING_CHECK.test(step.what));
+  return [
+    el('p', '', `${fullName(instance)} ${callsOf(instance).words}.${why}`),
+    instance.origin ? el('p', '', `It is imported from ${originText(instance.origin)}.`) : null,
+    ...checks.slice(0, CHECKS_MAX).map((step) => el('p', 'output', shown(step.what))),
+  ];
 }

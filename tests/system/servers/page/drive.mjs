@@ -254,7 +254,7 @@ async function pictures(browser, standIn, url) {
   for (const instance of standIn.instances.filter((instance) => instance.record.service === 'thumbnails').slice(0, 9)) {
     instance.record.status = { state: 'critical' };
     instance.healthy = false;
-    instance.out = 'critical';
+    instance.unhealthy_reason = 'critical';
   }
   for (const [scheme, dark] of [['light', false], ['dark', true]]) {
     const page = await open(browser, url, { dark, bypass: true });

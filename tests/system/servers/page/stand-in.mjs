@@ -71,6 +71,19 @@ export function madeUp(size, zones = ['eu-central-1a', 'eu-central-1b', 'eu-cent
   return { members, instances };
 }
 
+/** The answer of `/v2/callers` if no member has called anything. */
+export const NO_CALLERS = {
+  window_ms: 300000,
+  members_asked: 1,
+  instances: [],
+  calls: [],
+  agents: [],
+  keys_without_owner: [],
+  not_replied: [],
+  not_replied_count: 0,
+  is_summary: false,
+};
+
 export class StandIn {
   constructor(dir, world) {
     this.dir = dir;
@@ -81,6 +94,7 @@ export class StandIn {
     this.isFrozen = false;
     this.sources = [];
     this.outages = [];
+    this.callers = NO_CALLERS;
     this.streams = new Set();
     this.asked = [];
     this.server = http.createServer((request, response) => this.answer(request, response));
@@ -129,9 +143,10 @@ export class StandIn {
       return { schema_version: 1, now_ms: Date.now(), complete_since_ms: 0, events, outages: this.outages };
     }
     if (path.includes('/instances/')) return { schema_version: 1, history: [] };
+    if (path === '/v2/callers') return this.callers;
     if (path === '/v2/sources') return { schema_version: 1, sources: this.sources };
     if (path === '/v2/members') return { ...base, members: this.members };
-    if (path === '/v2/view') return { ...base, fingerprint: '0000000000000000', members: this.members, instances: this.instances };
+    if (path === '/v2/view') return { ...base, fingerprint: '0000000000000000', members: this.members, instances: this.judged() };
     const asked = path.match(/^\/v2\/members\/([^/]+)\/explain$/);
     const member = asked && this.members.find((member) => member.member_id === asked[1]);
     if (!member) return null;
@@ -139,6 +154,11 @@ export class StandIn {
       ? [[62000, 'joined'], [61800, 'answered the first probe after 412 us']]
       : [[9200, 'answered a probe after 1.1 ms'], [4100, 'did not answer three probes in a row'], [4050, 'six members were asked to try'], [3900, 'us-node-0014 could not reach it'], [3890, 'eu-node-0107 could not reach it'], [3880, 'us-node-0209 could not reach it'], [3875, 'found unreachable, with three witnesses']];
     return { schema_version: 1, member, told_by: 'eu-node-0042', finding: member.state, incarnation: 1, by: member.state === 'reachable' ? '' : 'eu-node-0042', confirmations: member.state === 'reachable' ? 0 : 3, rtt_us: 871, history: history.map(([ago_ms, what]) => ({ ago_ms, what })) };
+  }
+
+  /** The instances with a verdict. A test may set another one. */
+  judged() {
+    return this.instances.map((instance) => ({ gets_calls: instance.healthy, ...instance }));
   }
 
   stream(response) {
