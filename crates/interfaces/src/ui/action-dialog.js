@@ -5,18 +5,20 @@ import { button, byId, el, setAttribute, setClass, setText } from './elements.js
 import { label } from './facts.js';
 import { addressOf, idOf } from './known.js';
 import { Refused, keepToken, token, why } from './requests.js';
+import { ignoreSecondPress } from './second-press.js';
 import { NOT_A_TOKEN, isToken } from './token.js';
 
 /** @typedef {import('./actions.js').Action} Action */
 /** @typedef {import('./actions.js').Instance} Instance */
 /** @typedef {{action: Action, instance: Instance, isSent: boolean}} Attempt */
 
-/** How long the message about a successful action stays, in milliseconds. An error stays until it is dismissed. */
+/** How long the message about a successful action stays, in milliseconds. Warnings and errors stay. */
 const DONE_SHOWN = 8000;
 
 /** @type {Attempt | null} What the dialog was last opened for. */
 let current = null;
 let outcomeTimer = 0;
+const startIgnoring = ignoreSecondPress(byId('act'));
 
 /** @type {(attempt: Attempt) => boolean} The user may have closed the dialog while the agent was at work. */
 const isInDialog = (attempt) => attempt === current && byId('act').open;
@@ -62,14 +64,20 @@ function openDialog(attempt) {
   setText(byId('act-effect'), action.effect);
   setText(byId('act-wrong'), '');
   setClass(byId('act-send'), action.isFinal ? 'main is-final' : 'main');
-  byId('act-field').replaceChildren(...(action.field ? fieldOf(attempt) : []));
+  byId('act-field').replaceChildren(...(action.field ? fieldOf(attempt) : []), ...(action.isFinal ? [consent()] : []));
   byId('act-rights').hidden = true;
   byId('act-token').value = '';
   drawButtons(attempt);
   byId('act').showModal();
-  // A second press of Enter must not confirm what cannot be undone.
-  (byId('act-value') ?? byId(action.isFinal ? 'act-cancel' : 'act-send')).focus();
+  startIgnoring();
+  (byId('act-value') ?? byId('act-consent') ?? byId('act-send')).focus();
   byId('act-value')?.select();
+}
+
+/** A box that must be ticked first. So no repeated press, however slow, confirms what cannot be undone. */
+function consent() {
+  const box = Object.assign(el('input', ''), { id: 'act-consent', type: 'checkbox', required: true });
+  return el('label', 'consent', box, 'Yes, remove this instance');
 }
 
 /**
@@ -118,16 +126,16 @@ async function send(attempt) {
 
 /**
  * @param {Attempt} attempt
- * @param {string} done
+ * @param {{text: string, isWarning: boolean}} done
  */
-function succeed(attempt, done) {
+function succeed(attempt, { text, isWarning }) {
   if (isInDialog(attempt)) {
     byId('act').close();
     // The buttons may be about to go with their instance.
     byId('detail-title')?.focus();
   }
-  tellOutcome('is-note', `Done: ${done}.`);
-  outcomeTimer = setTimeout(() => tellOutcome('', ''), DONE_SHOWN);
+  tellOutcome(isWarning ? 'is-warn' : 'is-note', text);
+  if (!isWarning) outcomeTimer = setTimeout(() => tellOutcome('', ''), DONE_SHOWN);
 }
 
 /**
@@ -144,7 +152,8 @@ function fail(attempt, error) {
   attempt.isSent = false;
   drawButtons(attempt);
   setText(byId('act-wrong'), text);
-  if (isAnswered && [401, 403].includes(error.status) && error.code !== 'not_operator') {
+  // Another token does not help with the other refusals, such as that of an owner.
+  if (isAnswered && ['unauthorized', 'forbidden'].includes(error.code)) {
     byId('act-rights').hidden = false;
     byId('act-token').focus();
     byId('act-token').select();

@@ -9,6 +9,7 @@ import { shown } from './text.js';
  * @property {{id: string}} record The record as the agent sent it.
  * @property {string} status
  * @property {number} weight
+ * @property {boolean} isEntry Whether it is shared and has no lease. Its changes then outlive its member.
  */
 
 /**
@@ -26,6 +27,8 @@ import { shown } from './text.js';
  * @property {'PUT' | 'POST' | 'DELETE'} method
  * @property {string} route What follows the id of the instance in the path.
  * @property {Field} [field]
+ * @property {string} [change] What it sets, if a restart of the owner can end that.
+ * @property {(record: object) => boolean} [hasFailed] Whether the record after it shows that it had no effect.
  * @property {boolean} [isFinal] Whether the page cannot undo it.
  * @property {number} [answerMax] How long the agent may take, in milliseconds.
  */
@@ -42,10 +45,10 @@ const WEIGHT = {
   effect: `The instances of a service get calls in proportion to their weights. ${ENDS_AT_RESTART}`,
   method: 'PUT',
   route: '/weight',
+  change: 'weight',
   field: {
     label: 'Weight',
-    // The agent knows the upper limit, and names it in its error.
-    attributes: { type: 'number', min: '0', step: '1', required: '' },
+    attributes: { type: 'number', min: '0', max: '65535', step: '1', required: '' },
     initial: (instance) => `${instance.weight}`,
     body: (text) => ({ weight: Number(text) }),
   },
@@ -54,9 +57,10 @@ const WEIGHT = {
 /** @type {Action} */
 const START_MAINTENANCE = {
   word: 'Start maintenance',
-  effect: `The instance stays registered, but gets no calls until you end the maintenance. ${ENDS_AT_RESTART}`,
+  effect: `The instance stays registered, but gets no calls during the maintenance. ${ENDS_AT_RESTART}`,
   method: 'PUT',
   route: '/maintenance',
+  change: 'maintenance',
   field: {
     label: 'Reason (optional)',
     attributes: { type: 'text' },
@@ -71,6 +75,7 @@ const END_MAINTENANCE = {
   effect: 'The instance gets calls again if it is healthy. A maintenance of its machine does not end.',
   method: 'DELETE',
   route: '/maintenance',
+  hasFailed: (record) => record.status.state === 'maintenance',
 };
 
 /** @type {Action} */
@@ -115,7 +120,7 @@ export const hasPath = (instance) => !['.', '..'].includes(instance.record.id);
  * @param {Action} action
  * @param {Instance} instance
  * @param {{text: string, bearer: string}} entered The text of the action's field, and the token to send.
- * @returns {Promise<string>} What the agent says it has done.
+ * @returns {Promise<{text: string, isWarning: boolean}>} What the user must be told.
  */
 export async function perform(action, instance, { text, bearer }) {
   // Several members can have an instance with this id, so the request always names the owner.
@@ -126,5 +131,23 @@ export async function perform(action, instance, { text, bearer }) {
     bearer,
     signal: AbortSignal.timeout(action.answerMax ?? ANSWER_MAX),
   });
-  return shown((await response.json()).done);
+  const answer = await response.json();
+  if (action.hasFailed?.(answer.record)) return { text: `Not done: ${shown(answer.done)}.`, isWarning: true };
+  const why = action.change && !instance.isEntry && (await whyRestartForgets(answer.member_id, bearer));
+  const warning = why ? ` The ${action.change} ends if ${shown(answer.member)} restarts: ${why}.` : '';
+  return { text: `Done: ${shown(answer.done)}.${warning}`, isWarning: Boolean(why) };
+}
+
+/** Why a member forgets a change at a restart, in the words of the command line; null if it does not. */
+async function whyRestartForgets(memberId, bearer) {
+  const request = { bearer, signal: AbortSignal.timeout(ANSWER_MAX) };
+  try {
+    const { settings } = await (await ask(`/config?member=${encodeURIComponent(memberId)}`, request)).json();
+    const directory = settings.find((setting) => setting.key === 'data_dir');
+    if (!directory) return 'a program that embeds tidings keeps it only in memory';
+    return directory.value ? null : 'it has no data directory; with --data-dir it keeps such a change';
+  } catch {
+    // The change is made, so a member that does not show its settings is no reason to fail.
+    return null;
+  }
 }

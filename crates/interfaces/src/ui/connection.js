@@ -4,8 +4,8 @@
 
 import { keepStream, listenToChanges, releaseStream } from './changes.js';
 import { draw, first } from './draw.js';
-import { known, takeHistory, takeMembers, takeView } from './known.js';
-import { ANSWER_MAX, READ_EVERY, Refused, link, read, why } from './requests.js';
+import { known, takeCallers, takeHistory, takeMembers, takeView } from './known.js';
+import { ANSWER_MAX, CALLERS_EVERY, READ_EVERY, Refused, link, read, why } from './requests.js';
 import { wantToken } from './token.js';
 
 /** Interval at which the whole view is read although no change was reported. */
@@ -18,8 +18,9 @@ const PAUSE_PER_READ = 4;
 const RETRY_MIN = 500;
 const RETRY_MAX = 10000;
 
-/** When the view must be read next, by `performance.now()`. */
+/** When the view and the callers must be read next, by `performance.now()`. */
 let viewDueAt = 0;
+let callersDueAt = 0;
 /** Ends the present `rest`. */
 let wake = () => {};
 
@@ -57,7 +58,16 @@ async function refresh() {
   known.sources = sources;
   Object.assign(link, { word: 'live', failed: 0, trouble: '' });
   draw.soon();
+  // Not awaited, because silent members delay the answer by seconds.
+  if (!document.hidden && performance.now() >= callersDueAt) readCallers();
   return performance.now() - began;
+}
+
+async function readCallers() {
+  callersDueAt = performance.now() + CALLERS_EVERY;
+  // The policy may refuse this route alone. The details of a service show the error.
+  takeCallers(await read('/callers').catch(() => ({})));
+  draw.soon();
 }
 
 /** Reads the data about the agent itself. Returns false if it may have restarted, and so numbers its events anew. */

@@ -1,15 +1,17 @@
 // The details of one item: a member with its history, a service, an instance, or an event.
 
 import { actionButtons } from './action-dialog.js';
+import { avoidance, callersFindings, callersSection } from './callers.js';
 import { commands, quoted } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
-import { explanationOfInstance, explanationOfMember, valuesOfMember } from './explanations.js';
-import { SERVICE_GRADES, age, calledShare, callsOf, instanceWord, label } from './facts.js';
+import { callersOf, explanationOfInstance, explanationOfMember, valuesOfMember } from './explanations.js';
+import { SERVICE_GRADES, age, calledShare, callsOf, fullName, instanceWord, label } from './facts.js';
+import { filterFor } from './filter.js';
 import { addressOf, idOf, known, metaOf } from './known.js';
-import { choose, chosen, filterBy, look, unchoose } from './selection.js';
+import { choose, chosen, showOnly, unchoose } from './selection.js';
 import { originText } from './sources.js';
 import { worst } from './states.js';
-import { number, order, shown, span, when } from './text.js';
+import { number, order, shown, shownLines, span, when } from './text.js';
 
 /** Maximum number of instances in the details of a service or a member. The list has all of them. */
 const INSTANCES_MAX = 50;
@@ -23,27 +25,26 @@ function pairs(all) {
   return place;
 }
 
-function instanceList(all, label) {
+function instanceList(all) {
   const place = el('ul', 'instances');
   for (const instance of all.slice(0, INSTANCES_MAX)) {
     place.append(
       el(
         'li',
         '',
-        reference(label(instance), () => choose('instance', instance.key)),
-        stateWord(instance.state, instanceWord(instance)),
+        reference(fullName(instance), () => choose('instance', instance.key)),
+        el('span', '', stateWord(instance.state, instanceWord(instance)), el('span', 'quiet', callsAndZone(instance))),
       ),
     );
   }
   return place;
 }
 
+const callsAndZone = ({ getsCalls, zone }) => ` · gets ${getsCalls ? '' : 'no '}calls${zone ? ` · ${zone}` : ''}`;
+
 function more(all, filter) {
   if (all.length <= INSTANCES_MAX) return null;
-  return reference(`All ${number(all.length)} in the list`, () => {
-    look.list = 'instances';
-    filterBy(filter);
-  });
+  return reference(`All ${number(all.length)} in the list`, () => showOnly('instances', filter));
 }
 
 const steps = (all) =>
@@ -58,11 +59,13 @@ const steps = (all) =>
 /** The reason and the story of an explanation. */
 function story(told) {
   const all = (told?.history ?? []).map((step) => [Number(step.ago_ms) || 0, step.what]);
-  return [
+  return el(
+    'div',
+    '',
     told?.reason ? el('p', 'sum', `Why: ${shown(told.reason)}.`) : null,
     told?.missing ? el('p', 'sum quiet', `${shown(told.missing)}.`) : null,
     ...(all.length > 0 ? [el('h3', '', `As ${shown(told.told_by)} saw it`), steps(all)] : []),
-  ];
+  );
 }
 
 function detailOfEvent() {
@@ -88,7 +91,8 @@ const VALUE_CHARS_MAX = 200;
 
 function valuePair({ key, data, data_base64: encoded }) {
   const text = String(data ?? `base64:${encoded}`) || '(empty)';
-  return [shown(key), shown(text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX)}…` : text), 'is-code'];
+  const start = text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX)}…` : text;
+  return [shown(key), shownLines(start), 'is-code'];
 }
 
 function detailOfMember(now) {
@@ -103,7 +107,7 @@ function detailOfMember(now) {
       : `last heard from ${age(member)} ago`;
   const parts = [
     el('p', 'sum', stateWord(member.word), el('span', 'quiet', ` ${heard}`)),
-    ...story(told),
+    story(told),
     el('h3', '', 'Details'),
   ];
   parts.push(
@@ -117,14 +121,12 @@ function detailOfMember(now) {
       ['Software', member.software],
     ]),
   );
+  if (member.tags.length > 0) parts.push(el('h3', '', 'Tags'), chips(member.tags));
   const values = valuesOfMember(member) ?? [];
   if (values.length > 0) parts.push(el('h3', '', `Its values, ${number(values.length)}`), pairs(values.map(valuePair)));
   parts.push(el('h3', '', mine.length > 0 ? `Its instances, ${number(mine.length)}` : 'It has no instances'));
   if (mine.length > 0)
-    parts.push(
-      instanceList(mine, (instance) => `${instance.service} at ${addressOf(instance)}`),
-      more(mine, `member:${member.name}`),
-    );
+    parts.push(instanceList(mine), more(mine, filterFor('member', member.name)));
   parts.push(
     ...(member.state === 'reachable'
       ? commands(member, [
@@ -147,6 +149,7 @@ function detailOfService(now) {
   const parts = [
     el('p', 'sum', stateWord(SERVICE_GRADES[service.word], `${service.word}: ${calledShare(service)}`)),
     outage?.reason ? el('p', 'sum', `Why: ${shown(outage.reason)}.`) : null,
+    el('div', '', ...callersFindings(service).map((sentence) => el('p', 'sum', sentence))),
   ];
   parts.push(
     pairs([
@@ -156,9 +159,10 @@ function detailOfService(now) {
   );
   if (service.tags.size > 0) parts.push(el('h3', '', 'Tags'), chips([...service.tags].sort(order)));
   parts.push(
+    callersSection(callersOf(service.bareName), (instance) => !instance || instance.service === service.name),
     mine.length > 0 ? el('h3', '', 'Its instances') : null,
-    instanceList(mine, (instance) => `${addressOf(instance)} on ${instance.memberName}`),
-    more(mine, `service:${service.name}`),
+    instanceList(mine),
+    more(mine, filterFor('service', service.name)),
   );
   const events = known.events.filter((event) => event.service === service.name).slice(0, INSTANCES_MAX);
   if (events.length > 0)
@@ -166,6 +170,7 @@ function detailOfService(now) {
   parts.push(
     ...commands(null, [
       ['Explain its instances', 'explain', shown(service.bareName)],
+      ['Show its callers', 'callers', shown(service.bareName)],
       ['Show its events', 'history', shown(service.bareName)],
     ]),
   );
@@ -186,9 +191,11 @@ function detailOfInstance(now) {
     ),
     instance.origin ? null : actionButtons(instance),
   ];
-  if (instance.state !== 'passing') parts.push(...story(explanationOfInstance(instance)), el('h3', '', 'Details'));
+  if (instance.avoidance) parts.push(el('p', 'sum', avoidance(instance)));
+  if (instance.state !== 'passing') parts.push(story(explanationOfInstance(instance)), el('h3', '', 'Details'));
   parts.push(
     pairs([
+      ['Id', idOf(instance), 'is-code'],
       ['Service', reference(instance.service, () => choose('service', instance.service))],
       ['Member', instance.origin ? '' : reference(instance.memberName, () => choose('member', instance.memberId))],
       ['Imported from', originText(instance.origin)],

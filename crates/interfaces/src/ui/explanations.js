@@ -1,16 +1,16 @@
-// Reads why a member or an instance is in its state, and the values of a member.
+// Reads why a member or an instance is in its state, the values of a member, and the callers of a service.
 
 import { draw } from './draw.js';
-import { READ_EVERY, link, read, why } from './requests.js';
+import { CALLERS_EVERY, READ_EVERY, link, read, why } from './requests.js';
 import { MINUTE } from './text.js';
 
 /** The explanations on the page, by their path. */
 const explanations = new Map();
 
 /** The last explanation at a path; undefined before the first. It is read again when it is old, or `state` differs. */
-function explanation(path, state) {
+function explanation(path, state, every = READ_EVERY) {
   const kept = explanations.get(path) ?? {};
-  if (link.word === 'live' && (kept.state !== state || performance.now() - kept.askedAt > READ_EVERY)) {
+  if (link.word === 'live' && (kept.state !== state || performance.now() - kept.askedAt > every)) {
     explanations.set(path, Object.assign(kept, { state, askedAt: performance.now() }));
     explanations.forEach((old, key) => kept.askedAt - old.askedAt > MINUTE && explanations.delete(key));
     read(path)
@@ -28,6 +28,8 @@ const pathOfMember = (id) => `/members/${encodeURIComponent(id)}`;
 export const explanationOfMember = (member) => explanation(`${pathOfMember(member.id)}/explain`, member.word);
 
 export const valuesOfMember = ({ id, word }) => explanation(`/values?member=${encodeURIComponent(id)}`, word)?.values;
+
+export const callersOf = (service) => explanation(`/callers?service=${encodeURIComponent(service)}`, '', CALLERS_EVERY);
 
 export const explanationOfInstance = ({ memberId, record, state }) =>
   explanation(`${pathOfMember(memberId)}/instances/${encodeURIComponent(record.id)}/explain`, state);

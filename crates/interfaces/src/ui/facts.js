@@ -9,10 +9,16 @@ import { count, list, number, order, shown, span } from './text.js';
 const NAMES_CHARS_MAX = 60;
 
 export function facts() {
-  const instances = [...known.instances.values()];
+  const instances = [...known.instances.values()].map(withAvoidance);
   const ofMember = Map.groupBy(instances, (instance) => instance.memberId);
   const called = instances.filter((instance) => instance.getsCalls).length;
   return { ...memberFacts(), services: servicesOf(instances), instances, called, ofMember };
+}
+
+/** The verdict of the callers is older than the view, so it counts only while the instance is healthy. */
+function withAvoidance(instance) {
+  const avoidance = !instance.out && known.avoided.get(instance.key);
+  return avoidance ? { ...instance, avoidance, state: 'avoided' } : instance;
 }
 
 function memberFacts() {
@@ -38,26 +44,32 @@ function servicesOf(instances) {
   for (const [name, outage] of known.outages) {
     if (outage.instances === 0 && !byName.has(name)) byName.set(name, []);
   }
-  return [...byName].map(([name, mine]) => ({
+  return [...byName].map(([name, mine]) => serviceFacts(name, mine));
+}
+
+function serviceFacts(name, instances) {
+  const bareName = (instances[0]?.record ?? known.outages.get(name)).service;
+  const unownedKeys = known.unownedKeys.get(bareName);
+  return {
     key: name,
     name,
     /** The name without namespace and group, as commands and routes take it. */
-    bareName: (mine[0]?.record ?? known.outages.get(name)).service,
-    instances: mine,
-    word: serviceWord(mine),
-    all: mine.length,
-    healthy: mine.filter((instance) => !instance.out).length,
-    called: mine.filter((instance) => instance.getsCalls).length,
-    kept: mine.filter((instance) => instance.isKept).length,
-    tags: new Set(mine.flatMap((instance) => instance.tags)),
-    versions: new Set(mine.map((instance) => instance.version).filter(Boolean)),
-  }));
+    bareName,
+    instances,
+    unownedKeys,
+    word: serviceWord(instances, unownedKeys),
+    all: instances.length,
+    called: instances.filter((instance) => instance.getsCalls).length,
+    kept: instances.filter((instance) => instance.isKept).length,
+    tags: new Set(instances.flatMap((instance) => instance.tags)),
+    versions: new Set(instances.map((instance) => instance.version).filter(Boolean)),
+  };
 }
 
-function serviceWord(instances) {
+function serviceWord(instances, unownedKeys) {
   if (instances.length === 0) return 'gone';
   if (!instances.some((instance) => instance.getsCalls && !instance.out)) return 'down';
-  return instances.some((instance) => instance.out) ? 'degraded' : 'up';
+  return unownedKeys || instances.some((instance) => instance.out || instance.avoidance) ? 'degraded' : 'up';
 }
 
 /** The states of a service, the worst first, each with the state whose colour and shape it gets. */
@@ -141,4 +153,4 @@ export function calledShare({ called, all }) {
   return `${number(called)} of ${count(all, 'instance', 'instances')} ${verb} calls`;
 }
 
-export const instanceWord = (instance) => instance.out ?? instance.status;
+export const instanceWord = (instance) => instance.out ?? (instance.avoidance ? 'avoided' : instance.status);

@@ -1,21 +1,29 @@
-// The filter: every word must occur in some field, and `zone:eu` in the field `zone`.
+// The filter: every word must occur in some field, and `zone:eu` in the field `zone`. Quotes keep words together.
 
-const FIELDS = ['state', 'zone', 'tag', 'service', 'member', 'version', 'status', 'id', 'name', 'time'];
+const FIELDS = new Set(['state', 'zone', 'tag', 'service', 'member', 'version', 'status', 'id', 'name', 'time']);
+/** These fields must match as a whole: `service:svc-1` does not find `svc-10`. */
+const WHOLE_FIELDS = new Set(['state', 'status', 'service', 'member']);
 
-export function wanted(text) {
-  const terms = text.toLowerCase().match(/\S+/g) ?? [];
-  const split = terms.map((term) => {
-    const at = term.indexOf(':');
-    const field = term.slice(0, at);
-    return at > 0 && FIELDS.includes(field) ? [field, term.slice(at + 1)] : [null, term];
+/** The filter that finds this value in a field. */
+export const filterFor = (field, value) => `${field}:${/[\s"]/.test(value) ? `"${value.replaceAll('"', '""')}"` : value}`;
+
+/** A function that says whether the fields of an item match the filter. */
+export function wanted(filter) {
+  const terms = (filter.toLowerCase().match(/(?:"[^"]*"?|[^\s"])+/g) ?? []).map(termOf);
+  return (fields) => terms.every((term) => matches(term, fields));
+}
+
+function termOf(word) {
+  const [, field, text] = word.match(/^(\w+):(.*)/s) ?? [];
+  return FIELDS.has(field) ? { field, text: unquoted(text) } : { field: null, text: unquoted(word) };
+}
+
+const unquoted = (text) => text.replace(/"((?:[^"]|"")*)"?/g, (_, inner) => inner.replaceAll('""', '"'));
+
+function matches({ field, text }, fields) {
+  const values = field === null ? Object.values(fields).flat() : [fields[field] ?? []].flat();
+  return values.some((value) => {
+    const low = String(value).toLowerCase();
+    return WHOLE_FIELDS.has(field) ? low === text : low.includes(text);
   });
-  return (fields) =>
-    split.every(([field, text]) => {
-      const values = field === null ? Object.values(fields).flat() : [fields[field] ?? []].flat();
-      const exact = field === 'state' || field === 'status';
-      return values.some((value) => {
-        const low = String(value).toLowerCase();
-        return exact ? low === text : low.includes(text);
-      });
-    });
 }

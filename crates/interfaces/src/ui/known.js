@@ -1,7 +1,7 @@
 // What the agent has told: its members, instances and past events.
 
 import { STATES, STATE_WORDS } from './states.js';
-import { shown } from './text.js';
+import { shown, shownLines } from './text.js';
 
 /** Maximum number of events in the list. Older ones are dropped. */
 const EVENTS_MAX = 2000;
@@ -24,6 +24,10 @@ export const known = {
   outages: new Map(),
   /** The sources of imports, as `/v2/sources` has them. */
   sources: [],
+  /** What `/v2/callers` says about the instances that their callers avoid, by the key of the instance. */
+  avoided: new Map(),
+  /** Why keys have no owner, by the bare name of their service. */
+  unownedKeys: new Map(),
 };
 
 export const placeOf = (memberId, id) => `${memberId}\u0000${id}`;
@@ -70,6 +74,7 @@ function takeInstance(listed) {
     memberState: listed.member_state,
     record,
     origin,
+    isEntry: 'entry_zone' in listed,
     service: serviceOf(record),
     zone: shown(record.zone ?? listed.inherited_zone),
     status,
@@ -101,7 +106,7 @@ export function addressOf({ record }) {
 
 /** The metadata of an instance, as text. */
 export const metaOf = (instance) =>
-  Object.entries(instance.record.meta ?? {}).map(([key, value]) => [shown(key), shown(value)]);
+  Object.entries(instance.record.meta ?? {}).map(([key, value]) => [shown(key), shownLines(value)]);
 
 /** Takes an answer of `/v2/members`. */
 export function takeMembers(answer) {
@@ -115,6 +120,13 @@ export function takeView(view) {
   takeMembers(view);
   known.instances.clear();
   for (const listed of view.instances ?? []) takeInstance(listed);
+}
+
+/** Takes an answer of `/v2/callers` for all services. */
+export function takeCallers({ instances = [], keys_without_owner: keys = [] }) {
+  const avoided = instances.filter((row) => row.is_avoided);
+  known.avoided = new Map(avoided.map((row) => [placeOf(row.member_id, row.instance), row]));
+  known.unownedKeys = new Map(keys.map((row) => [row.service, row.reason]));
 }
 
 /** How grave each kind of kept event is, as the state whose colour and shape it gets. All others are good news. */

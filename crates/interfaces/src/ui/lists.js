@@ -1,11 +1,11 @@
-// The lists and their columns. `sort` compares two rows: the worst comes first, or the first by name.
+// The lists and their columns. `sort` compares two rows: the worst comes first, or the first by name. A `near` column
+// is hidden on a phone, and a `far` one wherever room is short.
 
-import { SERVICE_GRADES, age, callsOf, instanceWord, label, serviceRank } from './facts.js';
+import { meter, name, state, text } from './cells.js';
+import { SERVICE_GRADES, age, callsOf, instanceWord, serviceRank } from './facts.js';
 import { addressOf, idOf, known, metaOf } from './known.js';
 import { worst } from './states.js';
 import { number, order, timeOf } from './text.js';
-
-const text = (value, more = {}) => ({ ...more, draw: 'text', value });
 
 export const LISTS = {
   services: {
@@ -15,15 +15,15 @@ export const LISTS = {
       {
         title: 'State',
         width: 'c-state',
-        cell: (s) => ({ draw: 'state', value: SERVICE_GRADES[s.word], word: s.word }),
+        cell: (s) => state(SERVICE_GRADES[s.word], s.word),
         sort: (a, b) => serviceRank(a) - serviceRank(b) || calledPart(a) - calledPart(b),
       },
-      { title: 'Service', cell: (s) => ({ draw: 'pick', value: s.name }), sort: (a, b) => order(a.name, b.name) },
+      { title: 'Service', cell: (s) => name(s.name), sort: (a, b) => order(a.name, b.name) },
       {
         title: 'Get calls',
         width: 'c-meter',
         near: true,
-        cell: (s) => ({ draw: 'meter', value: s.called, of: s.all }),
+        cell: (s) => meter(s.called, s.all),
         sort: (a, b) => calledPart(a) - calledPart(b),
       },
       {
@@ -57,6 +57,9 @@ export const LISTS = {
       tag: [...s.tags],
       version: [...s.versions],
       state: s.word,
+      zone: s.instances.map((i) => i.zone),
+      member: s.instances.map((i) => i.memberName),
+      id: s.instances.map(idOf),
     }),
     kind: 'service',
   },
@@ -67,25 +70,33 @@ export const LISTS = {
       {
         title: 'Status',
         width: 'c-status',
-        cell: (i) => ({ draw: 'state', value: i.state, word: instanceWord(i) }),
+        near: true,
+        cell: (i) => state(i.state, instanceWord(i)),
         sort: (a, b) => worst(a.state) - worst(b.state) || a.getsCalls - b.getsCalls,
       },
       {
         title: 'Instance',
-        cell: (i) => ({ draw: 'pick', value: label(i) }),
-        sort: (a, b) => order(label(a), label(b)),
+        cell: (i) => [name(i.service), name(idOf(i), 'is-minor'), name(`on ${i.memberName}`, 'is-minor on-phone')],
+        sort: (a, b) => order(a.service, b.service) || order(a.record.id, b.record.id),
       },
       {
         title: 'Calls',
         width: 'c-calls',
-        cell: (i) => ({ draw: 'state', value: callsGrade(i), word: callsOf(i).cell }),
+        cell: (i) => state(callsGrade(i), callsOf(i).cell),
         sort: (a, b) => a.getsCalls - b.getsCalls,
       },
-      { title: 'Zone', width: 'c-mid', near: true, cell: (i) => text(i.zone), sort: (a, b) => order(a.zone, b.zone) },
+      {
+        title: 'Member',
+        width: 'c-member',
+        near: true,
+        cell: (i) => name(i.memberName),
+        sort: (a, b) => order(a.memberName, b.memberName),
+      },
+      { title: 'Zone', width: 'c-zone', near: true, cell: (i) => text(i.zone), sort: (a, b) => order(a.zone, b.zone) },
       {
         title: 'Address',
         width: 'c-address',
-        near: true,
+        far: true,
         isCode: true,
         cell: (i) => text(addressOf(i)),
         sort: (a, b) => order(addressOf(a), addressOf(b)),
@@ -109,7 +120,7 @@ export const LISTS = {
     rows: (now) => now.instances,
     key: (i) => i.key,
     fields: (i) => ({
-      state: [i.state, i.getsCalls ? '' : 'out', i.out ? '' : 'healthy', i.memberState],
+      state: [i.state, i.getsCalls ? '' : 'out', i.out || i.avoidance ? '' : 'healthy', i.memberState],
       status: i.status,
       id: idOf(i),
       name: idOf(i),
@@ -130,12 +141,12 @@ export const LISTS = {
       {
         title: 'State',
         width: 'c-state',
-        cell: (m) => ({ draw: 'state', value: m.word }),
+        cell: (m) => state(m.word),
         sort: (a, b) => worst(a.word) - worst(b.word),
       },
       {
         title: 'Member',
-        cell: (m) => ({ draw: 'pick', value: `${m.name}${m.isSelf ? ' (this agent)' : m.isReplaced ? ' (replaced)' : ''}` }),
+        cell: (m) => name(`${m.name}${m.isSelf ? ' (this agent)' : m.isReplaced ? ' (replaced)' : ''}`),
         sort: (a, b) => order(a.name, b.name),
       },
       { title: 'Zone', width: 'c-mid', near: true, cell: (m) => text(m.zone), sort: (a, b) => order(a.zone, b.zone) },
@@ -163,6 +174,13 @@ export const LISTS = {
         sort: (a, b) => order(a.addr, b.addr),
       },
       {
+        title: 'Tags',
+        width: 'c-mid',
+        near: true,
+        cell: (m) => text(m.tags.join(', ')),
+        sort: (a, b) => order(a.tags.join(), b.tags.join()),
+      },
+      {
         title: 'Software',
         width: 'c-small',
         far: true,
@@ -177,6 +195,7 @@ export const LISTS = {
       name: m.name,
       member: m.name,
       zone: m.zone,
+      tag: m.tags,
       id: m.id,
       version: m.software,
       addr: m.addr,
@@ -190,9 +209,9 @@ export const LISTS = {
       {
         title: 'Time',
         width: 'c-time',
-        cell: (e) => ({ draw: 'state', value: e.grade, word: timeOf(new Date(e.at)) }),
+        cell: (e) => state(e.grade, timeOf(new Date(e.at))),
       },
-      { title: 'What happened', cell: (e) => ({ draw: 'pick', value: e.text }) },
+      { title: 'What happened', cell: (e) => text(e.text) },
     ],
     rows: () => known.events,
     key: (e) => e.key,
@@ -209,8 +228,8 @@ export const LISTS = {
 
 const calledPart = (service) => service.called / (service.all || 1);
 
-/** A healthy instance without calls looks like one in maintenance: both are out on purpose. */
-const callsGrade = ({ out, getsCalls, state }) => (out ? state : getsCalls ? 'passing' : 'maintenance');
+/** A healthy instance without calls is grey, because its weight is 0 on purpose. */
+const callsGrade = ({ out, avoidance, getsCalls, state: grade }) => (out || avoidance ? grade : getsCalls ? 'passing' : 'left');
 
 function healthyShare(instances) {
   const healthy = instances.filter((instance) => !instance.out).length;

@@ -1,9 +1,10 @@
 // The notices about the agent and the cluster as a whole, such as a partition.
 
-import { byId, el, renew } from './elements.js';
+import { byId, el, reference, renew } from './elements.js';
 import { known } from './known.js';
 import { link } from './requests.js';
 import { NAMED_MAX, count, list, number, order, span } from './text.js';
+import { openTokenDialog } from './token.js';
 
 export function drawNotices(now) {
   const draining = 'It accepts no new work, and leaves when its current work is finished.';
@@ -18,12 +19,14 @@ export function drawNotices(now) {
 }
 
 /** A notice of the grade `bad`, `warn` or `note`. Each part is a paragraph. */
-export function notice(grade, title, ...parts) {
+function notice(grade, title, ...parts) {
   const paragraphs = parts.filter(Boolean).map((part) => el('p', '', part));
   return el('section', `notice is-${grade}`, el('div', '', el('h2', '', title), ...paragraphs));
 }
 
 function aboutLink() {
+  // The user can close the dialog.
+  if (link.word === 'token') return notice('warn', 'The page is locked', reference('Enter a token', openTokenDialog));
   if (link.word !== 'lost') return null;
   const error = `Last error: ${link.trouble}.`;
   if (known.readAt === null) return notice('bad', 'The agent does not answer', error);

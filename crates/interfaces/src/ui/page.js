@@ -35,7 +35,6 @@ function drawPage(now) {
 
 function begin() {
   readHash();
-  byId('filter').value = look.filter;
   byId('filter').addEventListener('input', (typed) => filterBy(typed.target.value));
   listenToMap();
   listenToActions();
@@ -60,8 +59,11 @@ function begin() {
       else if (chosen.kind) unchoose();
     }
   });
-  // The dialog cannot be closed without a token, because there is nothing to display.
-  byId('ask').addEventListener('cancel', (cancelled) => cancelled.preventDefault());
+  byId('skip').addEventListener('click', (clicked) => {
+    // Following the link would replace the selection in the address.
+    clicked.preventDefault();
+    byId('lists').focus();
+  });
   let scrolled = false;
   const scroll = () => {
     if (scrolled) return;
@@ -78,7 +80,6 @@ function begin() {
   window.addEventListener('resize', scroll);
   window.addEventListener('hashchange', () => {
     readHash();
-    byId('filter').value = look.filter;
     draw.at('look');
   });
   draw.page = drawPage;

@@ -7,6 +7,8 @@ const API = '../v2';
 export const ANSWER_MAX = 10000;
 /** Interval at which a visible page reads the members. No event says when a member was last heard from. */
 export const READ_EVERY = 4000;
+/** Minimum time between two equal requests for callers. For each, the agent asks all members. */
+export const CALLERS_EVERY = 10000;
 /** After this time without a word from the agent, the data is marked as old. */
 const SILENT_AFTER = 6000;
 const TOKEN = 'tidings-token';

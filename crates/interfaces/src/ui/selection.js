@@ -9,44 +9,51 @@ export const chosen = { kind: null, key: null };
 
 export function readHash() {
   const [name, query] = location.hash.slice(1).split('?');
-  if (Object.hasOwn(LISTS, name)) look.list = name;
+  setList(Object.hasOwn(LISTS, name) ? name : 'services');
   const given = new URLSearchParams(query ?? '');
-  look.filter = given.get('q') ?? '';
+  setFilter(given.get('q') ?? '');
   const kind = ['member', 'service', 'instance', 'event'].find((kind) => given.has(kind));
   chosen.kind = kind ?? null;
   chosen.key = kind ? given.get(kind) : null;
 }
 
-function writeHash() {
+function setList(name) {
+  if (look.list !== name) Object.assign(look, { list: name, sort: null, isBack: false });
+}
+
+function setFilter(text) {
+  look.filter = text;
+  byId('filter').value = text;
+}
+
+/** Writes the selection to the address, and draws it. Back undoes a `pushState`. */
+function publish(method) {
   const given = new URLSearchParams();
   if (look.filter) given.set('q', look.filter);
   if (chosen.kind) given.set(chosen.kind, chosen.key);
   const query = `${given}`;
   const hash = `#${look.list}${query ? `?${query}` : ''}`;
-  if (location.hash !== hash) history.replaceState(null, '', hash);
+  if (location.hash !== hash) history[method](null, '', hash);
+  draw.at('look');
 }
 
 export function show(name) {
-  look.list = name;
-  look.sort = null;
-  look.isBack = false;
-  writeHash();
-  draw.at('look');
+  setList(name);
+  publish('pushState');
 }
 
 export function filterBy(text) {
-  look.filter = text;
-  byId('filter').value = text;
-  writeHash();
-  draw.at('look');
+  setFilter(text);
+  publish('replaceState');
 }
 
-/** Shows a list with a filter. */
+/** Shows a list with a filter, and without the details, which cover it on a phone. */
 export function showOnly(name, filter) {
-  show(name);
-  filterBy(filter);
-  // On a phone, the list begins below the screen.
-  if (byId('lists').getBoundingClientRect().top > window.innerHeight * 0.75) byId('lists').scrollIntoView();
+  setList(name);
+  setFilter(filter);
+  unchoose();
+  const { top } = byId('lists').getBoundingClientRect();
+  if (top < 0 || top > window.innerHeight * 0.75) byId('lists').scrollIntoView();
 }
 
 export function sortBy(index) {
@@ -57,14 +64,12 @@ export function sortBy(index) {
 
 export function choose(kind, key) {
   [chosen.kind, chosen.key] = [kind, key];
-  writeHash();
-  draw.at('look');
+  publish('pushState');
 }
 
 export function unchoose() {
   const hadFocus = byId('detail').contains(document.activeElement);
   [chosen.kind, chosen.key] = [null, null];
-  writeHash();
-  draw.at('look');
+  publish('pushState');
   if (hadFocus) (byId('table').querySelector('.pick[tabindex="0"]') ?? byId('filter')).focus();
 }

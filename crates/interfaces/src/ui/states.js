@@ -8,6 +8,7 @@ const WORST = [
   'down',
   'suspect',
   'critical',
+  'avoided',
   'kept',
   'starting',
   'warning',

@@ -1,12 +1,11 @@
 // The table of a list, and its tabs. It can be of any length, because only the rows near the screen exist.
 
 import { draw } from './draw.js';
-import { byId, el, setAttribute, setClass, setText } from './elements.js';
+import { byId, el, reference, renew, setAttribute, setClass, setText } from './elements.js';
 import { wanted } from './filter.js';
 import { known } from './known.js';
 import { LISTS } from './lists.js';
 import { choose, chosen, look, show, sortBy } from './selection.js';
-import { STATE_WORDS } from './states.js';
 import { number } from './text.js';
 
 /** Maximum number of rows in a list. Browsers cannot draw higher pages. */
@@ -30,6 +29,7 @@ export const rows = {
     this.list = list;
     this.pool = [];
     this.active = null;
+    setClass(this.table, `rows of-${name}`);
     const classOf = (column) =>
       [column.width, column.near ? 'c-near' : '', column.far ? 'c-far' : '', column.isNumber ? 'is-number' : '']
         .filter(Boolean)
@@ -66,79 +66,30 @@ export const rows = {
     this.table.replaceChildren(this.caption, this.head, this.above, this.body, this.below);
   },
 
-  /** Creates an empty row with a cell for each column. */
+  /** Creates an empty row with a cell for each column. The second cell has the button that selects the item. */
   row() {
-    const row = el('tr', '');
-    const cells = this.list.columns.map((column, index) => {
-      const isName = column.title === this.list.columns[1].title && this.list !== LISTS.events;
-      const cell = el(isName ? 'th' : 'td', this.classes[index]);
-      if (isName) cell.scope = 'row';
-      row.append(cell);
-      return { cell, draw: null };
+    const line = { key: null, pick: el('button', 'pick') };
+    line.pick.type = 'button';
+    line.pick.addEventListener('click', (clicked) => {
+      this.active = line.key;
+      choose(this.list.kind, line.key);
+      // After a click by keyboard the focus moves to the details. `clicked.detail` is 0 then.
+      if (clicked.detail === 0) byId('detail').querySelector('h2')?.focus();
     });
-    return { row, cells, key: null, pick: null };
+    const cells = this.classes.map((className, index) => {
+      if (index !== 1 || this.list === LISTS.events) return el('td', className);
+      return Object.assign(el('th', className), { scope: 'row' });
+    });
+    cells[1].append(line.pick);
+    return Object.assign(line, { row: el('tr', '', ...cells), places: cells.with(1, line.pick) });
   },
 
   fill(line, item, index, now) {
     line.key = this.list.key(item);
     setAttribute(line.row, 'aria-rowindex', `${index + 2}`);
     setClass(line.row, chosen.kind === this.list.kind && chosen.key === line.key ? 'is-chosen' : '');
-    this.list.columns.forEach((column, at) => {
-      const place = line.cells[at];
-      const shape = column.cell(item, now);
-      if (place.draw !== shape.draw) this.shapeCell(line, place, shape.draw);
-      this.fillCell(place, shape);
-    });
-    if (line.pick) line.pick.tabIndex = -1;
-  },
-
-  shapeCell(line, place, draw) {
-    place.draw = draw;
-    place.cell.replaceChildren();
-    if (draw === 'pick') {
-      const button = el('button', 'pick');
-      button.type = 'button';
-      button.addEventListener('click', (clicked) => {
-        this.active = line.key;
-        choose(this.list.kind, line.key);
-        // After a click by keyboard the focus moves to the details. `clicked.detail` is 0 then.
-        if (clicked.detail === 0) byId('detail').querySelector('h2')?.focus();
-      });
-      place.cell.append(button);
-      place.text = button;
-      line.pick = button;
-    } else if (draw === 'state') {
-      place.mark = el('i', 'dot');
-      place.mark.setAttribute('aria-hidden', 'true');
-      place.text = el('span', '');
-      place.whole = el('span', 'state', place.mark, place.text);
-      place.cell.append(place.whole);
-    } else if (draw === 'meter') {
-      place.mark = el('i', '');
-      place.mark.setAttribute('aria-hidden', 'true');
-      place.text = el('b', '');
-      place.whole = el('span', 'meter', place.mark, place.text);
-      place.cell.append(place.whole);
-    } else {
-      place.text = place.cell;
-    }
-  },
-
-  fillCell(place, shape) {
-    if (shape.draw === 'state') {
-      const state = STATE_WORDS.has(shape.value) ? shape.value : 'left';
-      setClass(place.mark, `dot is-${state}`);
-      setClass(place.whole, `state word-${state}`);
-      setText(place.text, shape.word ?? shape.value);
-      place.cell.title = shape.word ?? '';
-    } else if (shape.draw === 'meter') {
-      place.mark.style.setProperty('--part', `${shape.of ? shape.value / shape.of : 0}`);
-      setClass(place.whole, `meter${shape.value === 0 ? ' is-none' : shape.value < shape.of ? ' is-some' : ''}`);
-      setText(place.text, `${number(shape.value)} of ${number(shape.of)}`);
-    } else {
-      setText(place.text, shape.value);
-      if (place.cell.title !== shape.value) place.cell.title = shape.value;
-    }
+    line.pick.tabIndex = -1;
+    this.list.columns.forEach((column, at) => renew(line.places[at], ...[column.cell(item, now)].flat()));
   },
 
   /** Draws the rows near the screen. */
@@ -162,7 +113,7 @@ export const rows = {
     this.above.firstChild.firstChild.style.height = `${begin * this.height}px`;
     this.below.firstChild.firstChild.style.height = `${(n - end) * this.height}px`;
     setAttribute(this.table, 'aria-rowcount', `${n + 1}`);
-    const at = this.pool.find((line) => line.key === this.active && line.pick) ?? this.pool.find((line) => line.pick);
+    const at = this.pool.find((line) => line.key === this.active) ?? this.pool[0];
     if (at) {
       at.pick.tabIndex = 0;
       // The element may display another item now. The focus stays with the item, not with the element.
@@ -252,9 +203,8 @@ export function drawTabs(now) {
 export function drawRows(now) {
   const list = LISTS[look.list];
   if (rows.list !== list) rows.build(look.list);
-  const isWanted = wanted(look.filter);
   const all = list.rows(now);
-  const items = look.filter ? all.filter((item) => isWanted(list.fields(item))) : [...all];
+  const items = matching(list, now);
   if (look.list !== 'events') {
     const column = look.sort === null ? list.columns[0] : list.columns[look.sort];
     const back = look.isBack ? -1 : 1;
@@ -272,12 +222,25 @@ export function drawRows(now) {
   const empty = byId('empty');
   empty.hidden = items.length > 0;
   rows.table.hidden = items.length === 0;
-  if (items.length === 0) {
-    setText(
-      empty,
-      known.readAt === null ? 'Waiting for the agent.' : all.length > 0 ? 'Nothing matches the filter.' : list.nothing,
-    );
-  } else {
-    rows.draw(now);
-  }
+  if (items.length > 0) rows.draw(now);
+  else renew(empty, el('span', '', whyEmpty(list, all)), ...otherMatches(now));
+}
+
+function whyEmpty(list, all) {
+  if (known.readAt === null) return 'Waiting for the agent.';
+  return all.length > 0 ? 'Nothing in this list matches the filter.' : list.nothing;
+}
+
+function matching(list, now) {
+  const isWanted = wanted(look.filter);
+  return list.rows(now).filter((item) => !look.filter || isWanted(list.fields(item)));
+}
+
+/** A link to each list in which the filter finds something. */
+function otherMatches(now) {
+  if (!look.filter) return [];
+  return Object.entries(LISTS).flatMap(([name, list]) => {
+    const found = matching(list, now).length;
+    return found > 0 ? [reference(`${number(found)} in ${list.word}`, () => show(name))] : [];
+  });
 }

@@ -14,6 +14,9 @@ export function shown(text) {
   return UNSEEN.test(plain) ? plain.replace(ALL_UNSEEN, '\ufffd') : plain;
 }
 
+/** As `shown`, but keeps line breaks and tabs. */
+export const shownLines = (text) => `${text}`.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, shown);
+
 export const order = new Intl.Collator(undefined, { numeric: true }).compare;
 export const number = new Intl.NumberFormat().format;
 export const count = (n, one, many) => `${number(n)} ${n === 1 ? one : many}`;

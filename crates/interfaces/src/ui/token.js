@@ -9,6 +9,11 @@ export const NOT_A_TOKEN = 'A token has only letters, digits and other visible A
 /** An HTTP header cannot carry other characters, and no token file has them. */
 export const isToken = (text) => /^[\x21-\x7e]+$/.test(text);
 
+export function openTokenDialog() {
+  if (!byId('ask').open) byId('ask').showModal();
+  byId('ask-token').focus();
+}
+
 /** Asks the user for a token. Resolves when one was entered. */
 export function wantToken(reason) {
   const dialog = byId('ask');
@@ -18,8 +23,7 @@ export function wantToken(reason) {
   input.value = '';
   link.word = 'token';
   draw.soon();
-  if (!dialog.open) dialog.showModal();
-  input.focus();
+  openTokenDialog();
   return new Promise((done) => {
     byId('ask-form').onsubmit = (submitted) => {
       submitted.preventDefault();

@@ -1,8 +1,10 @@
 // The notices about services that are down, gone or degraded.
 
+import { callersFindings } from './callers.js';
 import { byId, el, reference, renew } from './elements.js';
 import { explanationOfInstance } from './explanations.js';
 import { calledShare, callsOf, fullName, serviceRank } from './facts.js';
+import { filterFor } from './filter.js';
 import { known } from './known.js';
 import { choose, showOnly } from './selection.js';
 import { originText } from './sources.js';
@@ -17,21 +19,23 @@ const FAILING_CHECK = /^its check (".*?" )?turned critical/;
 
 export function drawTroubles(now) {
   const all = troubles(now);
-  const rest = count(all.length - TROUBLES_MAX, 'more service is', 'more services are');
+  // What callers have found has places of its own, because the registry lists those instances as healthy.
+  const found = all.filter((service) => service.findings.length > 0).slice(0, TROUBLES_MAX);
+  const described = all.filter((service, index) => index < TROUBLES_MAX || found.includes(service));
+  const rest = count(all.length - described.length, 'more service is', 'more services are');
   const also = reference(`${rest} not up`, () => showOnly('services', ''));
-  const notices = all.slice(0, TROUBLES_MAX).map(trouble);
-  renew(byId('troubles'), ...notices, all.length > TROUBLES_MAX ? el('p', 'also', also) : null);
+  renew(byId('troubles'), ...described.map(trouble), all.length > described.length && el('p', 'also', also));
 }
 
 /** The services that are not up, the worst and latest first. `lost` is the event with which an outage began. */
 function troubles(now) {
   const ofServices = known.events.filter((event) => event.kind.startsWith('service_'));
   const lastOfService = new Map(ofServices.reverse().map((event) => [event.service, event]));
-  const withLoss = (service) => {
+  const withCauses = (service) => {
     const last = lastOfService.get(service.name);
-    return { ...service, lost: last?.kind === 'service_lost' ? last : null };
+    return { ...service, lost: last?.kind === 'service_lost' ? last : null, findings: callersFindings(service) };
   };
-  const all = now.services.filter((service) => service.word !== 'up').map(withLoss);
+  const all = now.services.filter((service) => service.word !== 'up').map(withCauses);
   return all.sort(
     (a, b) => serviceRank(a) - serviceRank(b) || (b.lost?.at ?? 0) - (a.lost?.at ?? 0) || order(a.name, b.name),
   );
@@ -48,11 +52,13 @@ function trouble(service) {
     'div',
     '',
     el('h2', '', `${service.name} ${title}`),
-    ...(instance ? causeOf(instance) : [el('p', '', `${shown(outage?.reason) || 'It has no instance'}.`)]),
+    ...(instance ? causeOf(instance) : []),
+    service.all === 0 ? el('p', '', `${shown(outage?.reason) || 'It has no instance'}.`) : null,
+    ...service.findings.map((sentence) => el('p', '', sentence)),
     outage?.failover ? el('p', '', `Lookups with failover go to the region ${shown(outage.failover)}.`) : null,
-    instance
+    service.all > 0
       ? reference(calledShare(service), () => choose('service', service.name))
-      : reference('Its events', () => showOnly('events', `service:${service.name}`)),
+      : reference('Its events', () => showOnly('events', filterFor('service', service.name))),
   );
   return el('section', `notice is-${service.word === 'degraded' ? 'warn' : 'bad'}`, words);
 }

@@ -4,16 +4,16 @@ import { execSync } from 'node:child_process';
 import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
-import { FIRST, HOSTILE, PHONE, accessible, agent, check, live, member, open, until } from './harness.mjs';
+import { FIRST, HOSTILE, PHONE, accessible, agent, check, joining, live, member, open } from './harness.mjs';
+import { shot, shows, until } from './harness.mjs';
 
-const { WORK, SHOTS } = process.env;
+const { WORK } = process.env;
 const READER = 'reader-0123456789';
 const WRITER = 'writer-0123456789';
 /** An id with characters that have a meaning in an address. */
 const ODD_ID = 'a/b?c#d e%';
 
 const service = (id, port) => ['--service', `name=web,id=${id},addr=127.0.0.1:${port}`];
-const joining = (n) => ['--join', `127.0.0.1:${FIRST + 100 + n}`];
 
 /** The records that an agent knows, by `member/id`. */
 async function records(node) {
@@ -30,7 +30,8 @@ const button = (page, name) => page.locator('#detail').getByRole('button', { nam
 const focused = (page) => page.evaluate(() => document.activeElement.id || document.activeElement.textContent);
 const closed = (page) => page.locator('#act').waitFor({ state: 'hidden' });
 const refused = (page, text) => page.locator('#act-wrong', { hasText: text }).waitFor();
-const shot = (page, name) => page.screenshot({ path: path.join(SHOTS, `${name}.png`) });
+/** Longer than a double press, whose second half the dialog ignores. */
+const pause = (page) => page.waitForTimeout(600);
 
 async function select(page, port) {
   await page.fill('#filter', `127.0.0.1:${port}`);
@@ -41,7 +42,7 @@ async function select(page, port) {
 /** Opens the dialog of an action by keyboard, and types a text. */
 async function begin(page, name, text = '') {
   await button(page, name).press('Enter');
-  await page.keyboard.type(text);
+  await (text ? page.keyboard.type(text) : pause(page));
 }
 
 async function submit(page, name, text) {
@@ -71,13 +72,12 @@ async function everyAction(page, witness, { owner, drained, deregistered }) {
   ]) {
     await select(page, instance.port);
     await submit(page, name);
-    await closed(page);
-    await begin(page, name);
+    await page.keyboard.press('Enter');
     await page.keyboard.press('Escape');
     await closed(page);
     check((await record(instance)).status.state === 'passing', `${name} is not confirmed by Enter alone or by Escape`);
     await begin(page, name);
-    await page.keyboard.press('Tab');
+    await page.keyboard.press('Space');
     await page.keyboard.press('Enter');
     await holds(async () => !(await record(instance)), `${name} removes the instance`);
     await page.locator('#detail-title', { hasText: 'Gone' }).waitFor();
@@ -156,9 +156,9 @@ export async function actions(browser) {
   await select(page, 8309);
   check((await button(page, 'Drain').count()) === 0, 'an id that would lead to the routes of the agent has no actions');
   await select(page, 8301);
-  await submit(page, 'Change weight', '70000');
-  await refused(page, /65,?535/);
-  check(await page.locator('#act-token').isHidden(), 'the error of the agent is shown, and no token is asked for');
+  await submit(page, 'Change weight', '70000000000');
+  const complaint = await page.locator('#act-value').evaluate((input) => input.validationMessage);
+  check(/65,?535/.test(complaint), 'a weight that is too large gets an error with the limit');
   await page.keyboard.press('Escape');
   await closed(page);
   check((await focused(page)) === 'Change weight', 'Escape closes only the dialog, and goes back to its button');
@@ -179,7 +179,7 @@ export async function actions(browser) {
   await submit(page, 'Change weight', '3');
   await until(async () => (await records(here)).get('node-30/same').weight === 3, 10000, 'its own weight changes');
   await aSilentOwner(page, here);
-  const other = page.wrong.filter((line) => !/status of (400|50\d)|ERR_CONNECTION_RESET/.test(line));
+  const other = page.wrong.filter((line) => !/status of 50\d|ERR_CONNECTION_RESET/.test(line));
   check(other.length === 0, `nothing but the refusals was an error: ${other.join('; ')}`);
   await page.context().close();
 }
@@ -209,6 +209,8 @@ export async function rights(browser) {
     await shot(page, `actions-${name}`);
     for (const action of ['Change weight', 'Start maintenance', 'Drain', 'Deregister']) {
       await button(page, action).click();
+      await pause(page);
+      if (['Drain', 'Deregister'].includes(action)) await page.locator('#act-consent').check();
       await page.locator('#act-send').click();
       await refused(page, 'this needs a token with the scope write; yours has read');
       check((await focused(page)) === 'act-token', `with a read token, ${action} is refused and asks for a token`);
@@ -247,5 +249,69 @@ export async function rights(browser) {
   check((await record()).status.reason === 'a new disk', 'the next action needs no token to be entered');
   const other = page.wrong.filter((line) => !/status of 40[13]/.test(line));
   check(other.length === 0, `nothing but the refusals was an error: ${other.join('; ')}`);
+  await page.context().close();
+}
+
+/** No double press confirms anything, wherever its second half lands. */
+export async function secondPresses(browser) {
+  const node = agent(45, ['--service', `name=${'long.'.repeat(20)}web,id=web-1,addr=127.0.0.1:8451`]);
+  await knows(node, 1);
+  const page = await open(browser, node.url, { size: PHONE, hash: '#instances' });
+  const writes = [];
+  page.on('request', (request) => request.method() !== 'GET' && writes.push(request.url()));
+  await live(page);
+  await select(page, 8451);
+  const tap = async (selector) => {
+    const box = await page.locator(selector).boundingBox();
+    await page.touchscreen.tap(box.x + box.width / 2, box.y + box.height / 2);
+  };
+  const staysOpen = async (sentence) => {
+    await pause(page);
+    check((await page.locator('#act').isVisible()) && writes.length === 0, sentence);
+  };
+  for (const name of ['Start maintenance', 'Drain', 'Deregister']) {
+    await button(page, name).tap();
+    await tap('#act-send');
+    await staysOpen(`a double tap does not confirm ${name}`);
+    await page.keyboard.press('Escape');
+    await button(page, name).press('Enter');
+    await page.keyboard.press('Enter');
+    await staysOpen(`a double Enter does not confirm ${name}`);
+    await page.keyboard.press('Escape');
+  }
+  await button(page, 'Deregister').tap();
+  await pause(page);
+  await tap('#act-send');
+  await staysOpen('nor does a slow second tap confirm Deregister');
+  await tap('#act-consent');
+  await shot(page, 'action-consent');
+  await tap('#act-send');
+  await knows(node, 0);
+  check(true, 'a tick and a tap do');
+  await page.context().close();
+}
+
+/** What the page says after an action that is refused, has no effect, or does not outlive a restart. */
+export async function outcomes(browser) {
+  const here = agent(46, ['--data-dir', path.join(WORK, 'data-46'), ...service('keeps', 8461)]);
+  const forgets = agent(47, [...joining(46), ...service('forgets', 8471)]);
+  agent(48, [...joining(46), '--remote-changes=false', ...service('refuses', 8481)]);
+  await knows(here, 3);
+  const page = await open(browser, here.url, { hash: '#instances' });
+  await live(page);
+  await select(page, 8461);
+  await submit(page, 'Start maintenance', 'disk');
+  await shows(page, '#outcome.is-note', /^\s*Done: [^.]*\.\s*Dismiss/, 'an owner with a data directory gives no warning');
+  await select(page, 8471);
+  await submit(page, 'Start maintenance', 'disk');
+  const warning = 'The maintenance ends if node-47 restarts: it has no data directory';
+  await shows(page, '#outcome.is-warn', warning, 'an owner without one gives that of the command line');
+  await fetch(`${forgets.url}/v2/maintenance`, { method: 'PUT', body: '{}' });
+  await submit(page, 'End maintenance');
+  await shows(page, '#outcome.is-warn', /Not done: .*still in maintenance/, 'a maintenance that stays is no success');
+  await select(page, 8481);
+  await submit(page, 'Change weight', '2');
+  await refused(page, 'remote_changes is false');
+  check(await page.locator('#act-token').isHidden(), 'no token is asked for if the owner takes no changes');
   await page.context().close();
 }

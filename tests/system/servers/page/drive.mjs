@@ -3,9 +3,13 @@
 import { chromium } from 'playwright-core';
 import fs from 'node:fs';
 import path from 'node:path';
-import { actions, rights } from './actions.mjs';
+import { actions, outcomes, rights, secondPresses } from './actions.mjs';
+import { callers } from './callers.mjs';
 import { DESKTOP, FIRST, HOSTILE, PHONE, accessible, agent, check, headline, json, kill, live, open, running, silence, until } from './harness.mjs';
+import { longNames, navigation } from './lists.mjs';
 import { StandIn, madeUp } from './stand-in.mjs';
+import { tabs } from './tabs.mjs';
+import { verdicts } from './verdicts.mjs';
 
 const { WORK, SHOTS, CHROMIUM, PAGE } = process.env;
 
@@ -131,7 +135,7 @@ async function afterTheAlarm(browser) {
     await accessible(page, name);
     await page.screenshot({ path: path.join(SHOTS, `${name}.png`) });
     await page.locator('.tile', { hasText: 'instances out' }).click();
-    await page.locator('.pick', { hasText: dark ? 'mail on' : 'checkout on' }).click();
+    await page.locator('.pick', { hasText: dark ? 'mail-1' : 'checkout-2' }).click();
     await page.waitForSelector('#detail .history li');
     await accessible(page, `${name}, an instance`);
     await page.screenshot({ path: path.join(SHOTS, `${name}-instance.png`) });
@@ -152,6 +156,10 @@ async function aToken(browser) {
   const page = await open(browser, node.url);
   await page.waitForSelector('#ask[open]');
   await page.screenshot({ path: path.join(SHOTS, 'token.png') });
+  await page.keyboard.press('Escape');
+  await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Enter a token' }).click();
+  check(await page.locator('#ask').isVisible(), 'the dialog for the token can be opened again');
   await page.fill('#ask-token', 'a token that is wrong'.replaceAll(' ', '-'));
   await page.keyboard.press('Enter');
   await page.waitForFunction(() => /not known/.test(document.getElementById('ask-wrong').textContent));
@@ -233,6 +241,7 @@ async function aThousand(browser) {
   await page.waitForFunction(() => document.getElementById('notices').children.length === 0 && !document.body.classList.contains('is-stale'));
   standIn.isFrozen = true;
   await page.waitForFunction(() => /^No answer for [67] s$/.test(document.getElementById('link-word').textContent));
+  check((await headline(page)).startsWith('When last known: '), 'after six silent seconds the data is marked as old');
   await page.waitForFunction(() => document.body.classList.contains('is-lost'), null, { timeout: 20000 });
   await page.waitForFunction(() => /last heard \d+ s ago/.test(document.getElementById('link-age').textContent));
   check(true, 'a frozen agent is shown as lost, with the time since then');
@@ -302,7 +311,23 @@ async function pictures(browser, standIn, url) {
   }
 }
 
-const TESTS = { cluster: aCluster, restart: aRestart, split: aSplit, alarm: afterTheAlarm, token: aToken, actions, rights, thousand: aThousand };
+const TESTS = {
+  cluster: aCluster,
+  restart: aRestart,
+  split: aSplit,
+  alarm: afterTheAlarm,
+  token: aToken,
+  actions,
+  rights,
+  secondPresses,
+  outcomes,
+  verdicts,
+  callers,
+  tabs,
+  navigation,
+  longNames,
+  thousand: aThousand,
+};
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
 const only = process.env.ONLY ?? Object.keys(TESTS);
 try {

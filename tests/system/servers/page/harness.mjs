@@ -5,12 +5,13 @@ import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 
-const { TIDINGS, WORK } = process.env;
+const { SHOTS, TIDINGS, WORK } = process.env;
 export const FIRST = Number(process.env.TIDINGS_TEST_PORT ?? 18700);
 export const HOSTILE = '<img src=x onerror=alert(1)>';
 const AXE = fs.readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 export const DESKTOP = { width: 1280, height: 900 };
-export const PHONE = { width: 390, height: 844 };
+export const LAPTOP = { width: 1280, height: 800 };
+export const PHONE = { width: 390, height: 720 };
 
 export const running = [];
 
@@ -30,6 +31,7 @@ export async function until(what, within, sentence) {
 }
 
 const gossipPort = (n) => FIRST + 100 + n;
+export const joining = (n) => ['--join', `127.0.0.1:${gossipPort(n)}`];
 
 /** Starts a member with `tidings COMMAND`. Its number decides its zone and its port. */
 export function member(command, n, more) {
@@ -124,6 +126,28 @@ export async function open(
 export const live = (page) =>
   page.waitForFunction(() => document.body.classList.contains('is-live'), null, { timeout: 10000 });
 export const headline = (page) => page.locator('#headline').textContent();
+
+export const shot = (page, name) => page.screenshot({ path: path.join(SHOTS, `${name}.png`) });
+export const listedRows = (page) => page.locator('#table tbody:not(.space) tr');
+
+/** Waits until an element has this text. */
+export async function shows(page, selector, hasText, sentence) {
+  await page.locator(selector, { hasText }).first().waitFor();
+  check(true, sentence);
+}
+
+/** A headless browser has no hidden tabs, so this makes the page believe that it is in one. */
+export const setHidden = (page, value) =>
+  page.evaluate((value) => {
+    Object.defineProperty(document, 'hidden', { value, configurable: true });
+    document.dispatchEvent(new Event('visibilitychange'));
+  }, value);
+
+/** Checks that the page has had no error, and closes it. */
+export async function close(page) {
+  check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);
+  await page.context().close();
+}
 
 export async function accessible(page, what) {
   await page.evaluate(AXE);

@@ -112,7 +112,7 @@ export class StandIn {
 
   answer(request, response) {
     const url = new URL(request.url, 'http://agent');
-    this.asked.push(url.pathname);
+    this.asked.push(request.url);
     // The connection stays open, but there is no response.
     if (this.isFrozen) return undefined;
     if (url.pathname.startsWith('/ui/')) return this.file(url.pathname.slice(4) || 'index.html', response);
