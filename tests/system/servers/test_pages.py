@@ -4,12 +4,14 @@ from pathlib import Path
 
 import pytest
 from harness.browser import Browser
+from harness.packages import need
 
 HERE = Path(__file__).parent
 
 
 @pytest.fixture(scope="module")
 def browser():
+    need("nft")
     return Browser()
 
 

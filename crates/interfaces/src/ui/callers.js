@@ -74,13 +74,15 @@ function callersParts(answer, isWanted) {
 /** The calls of all callers to an instance, and below them those of each caller. */
 function callsOfInstance(sum, rows) {
   const instance = known.instances.get(placeOfRow(sum));
-  const name = instance
+  const title = instance
     ? reference(fullName(instance), () => choose('instance', instance.key))
     : `${shown(sum.instance)} on ${shown(sum.member)}`;
-  const line = (who, mark, row) =>
-    tableRow(el('span', '', who, mark ? el('b', 'word-critical', ` ${mark}`) : null), number(row.calls), failedShare(row));
+  const line = (who, verdict, row) => {
+    const mark = verdict ? el('b', 'word-critical', ` ${verdict}`) : null;
+    return tableRow(el('span', '', who, mark), number(row.calls), failedShare(row));
+  };
   const callers = rows.slice(0, CALLERS_MAX).map((row) => line(shown(row.caller), row.ejected && 'ejected', row));
-  return el('tbody', 'called', line(name, sum.is_avoided && 'avoided', sum), ...callers);
+  return el('tbody', 'called', line(title, sum.is_avoided && 'avoided', sum), ...callers);
 }
 
 function failedShare(row) {

@@ -8,11 +8,11 @@ import { number } from './text.js';
 const TAIL_CHARS = 12;
 
 /** A name that loses its middle if it does not fit. */
-export function name(text, className = '') {
+export function name(text) {
   const chars = [...text];
   const at = chars.length > 2 * TAIL_CHARS ? -TAIL_CHARS : chars.length;
   const parts = [chars.slice(0, at), chars.slice(at)].map((part) => el('span', '', part.join('')));
-  return Object.assign(el('span', `name ${className}`.trim(), ...parts), { title: text });
+  return Object.assign(el('span', 'name', ...parts), { title: text });
 }
 
 /** A text that loses its end if it does not fit. */

@@ -12,7 +12,7 @@ import { wantToken } from './token.js';
 const VIEW_EVERY = 60000;
 /** Delay after a change. It combines the events of one change, and lets the agent write its history. */
 const CHANGE_DELAY = 200;
-/** While changes go on, the pause between two reads is this many times as long as a read. It limits the agent's load. */
+/** While changes go on, a pause is this many times as long as the read before it. That limits the agent's load. */
 const PAUSE_PER_READ = 4;
 /** Shortest pause between two attempts to connect; the next constant is the longest. */
 const RETRY_MIN = 500;

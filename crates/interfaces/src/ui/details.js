@@ -2,6 +2,7 @@
 
 import { actionButtons } from './action-dialog.js';
 import { avoidance, callersFindings, callersSection } from './callers.js';
+import { name } from './cells.js';
 import { commands, quoted } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
 import { callersOf, explanationOfInstance, explanationOfMember, valuesOfMember } from './explanations.js';
@@ -18,9 +19,9 @@ const INSTANCES_MAX = 50;
 
 function pairs(all) {
   const place = el('dl', 'facts');
-  for (const [name, value, className] of all) {
+  for (const [term, value, className] of all) {
     if (value === '' || value === null || value === undefined) continue;
-    place.append(el('dt', '', name), el('dd', className ?? '', value));
+    place.append(el('dt', '', term), el('dd', className ?? '', value));
   }
   return place;
 }
@@ -32,7 +33,7 @@ function instanceList(all) {
       el(
         'li',
         '',
-        reference(fullName(instance), () => choose('instance', instance.key)),
+        reference(name(fullName(instance)), () => choose('instance', instance.key)),
         el('span', '', stateWord(instance.state, instanceWord(instance)), el('span', 'quiet', callsAndZone(instance))),
       ),
     );
@@ -245,7 +246,10 @@ export function drawDetail(now) {
   const same = `${chosen.kind} ${chosen.key}`;
   if (chosen.drawn === same) {
     setText(byId('detail-title'), title);
+    const hadFocus = place.contains(document.activeElement);
     renew(place.lastChild, ...parts);
+    // The button with the focus may be gone.
+    if (hadFocus && !place.contains(document.activeElement)) byId('detail-title').focus({ preventScroll: true });
     return;
   }
   chosen.drawn = same;

@@ -132,10 +132,12 @@ export function age(member) {
 
 export const label = (instance) => `${instance.service} on ${instance.memberName}`;
 
-/** Tells an instance from all others. The default id has the service and the member already. */
+export const hasDefaultId = ({ record, memberName }) => record.id.startsWith(`${record.service}@${memberName}:`);
+
+/** Tells an instance from all others, without saying a name twice. */
 export function fullName(instance) {
-  const id = idOf(instance);
-  return id.startsWith(`${instance.service}@${instance.memberName}:`) ? id : `${id} of ${label(instance)}`;
+  if (hasDefaultId(instance)) return idOf(instance);
+  return idOf(instance) === instance.service ? label(instance) : `${idOf(instance)} of ${label(instance)}`;
 }
 
 /** Whether an instance gets calls: `cell` as `tidings get` says it, and `words` as `tidings explain` does. */

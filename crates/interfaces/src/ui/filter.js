@@ -5,7 +5,8 @@ const FIELDS = new Set(['state', 'zone', 'tag', 'service', 'member', 'version', 
 const WHOLE_FIELDS = new Set(['state', 'status', 'service', 'member']);
 
 /** The filter that finds this value in a field. */
-export const filterFor = (field, value) => `${field}:${/[\s"]/.test(value) ? `"${value.replaceAll('"', '""')}"` : value}`;
+export const filterFor = (field, value) =>
+  `${field}:${/[\s"]/.test(value) ? `"${value.replaceAll('"', '""')}"` : value}`;
 
 /** A function that says whether the fields of an item match the filter. */
 export function wanted(filter) {

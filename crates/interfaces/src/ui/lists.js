@@ -2,7 +2,8 @@
 // is hidden on a phone, and a `far` one wherever room is short.
 
 import { meter, name, state, text } from './cells.js';
-import { SERVICE_GRADES, age, callsOf, instanceWord, serviceRank } from './facts.js';
+import { el } from './elements.js';
+import { SERVICE_GRADES, age, callsOf, hasDefaultId, instanceWord, serviceRank } from './facts.js';
 import { addressOf, idOf, known, metaOf } from './known.js';
 import { worst } from './states.js';
 import { number, order, timeOf } from './text.js';
@@ -76,21 +77,14 @@ export const LISTS = {
       },
       {
         title: 'Instance',
-        cell: (i) => [name(i.service), name(idOf(i), 'is-minor'), name(`on ${i.memberName}`, 'is-minor on-phone')],
-        sort: (a, b) => order(a.service, b.service) || order(a.record.id, b.record.id),
+        cell: (i) => [name(i.service), el('span', 'line is-minor', name(idOf(i)), ...memberOf(i))],
+        sort: (a, b) => order(a.service, b.service) || order(a.memberName, b.memberName) || order(idOf(a), idOf(b)),
       },
       {
         title: 'Calls',
         width: 'c-calls',
         cell: (i) => state(callsGrade(i), callsOf(i).cell),
         sort: (a, b) => a.getsCalls - b.getsCalls,
-      },
-      {
-        title: 'Member',
-        width: 'c-member',
-        near: true,
-        cell: (i) => name(i.memberName),
-        sort: (a, b) => order(a.memberName, b.memberName),
       },
       { title: 'Zone', width: 'c-zone', near: true, cell: (i) => text(i.zone), sort: (a, b) => order(a.zone, b.zone) },
       {
@@ -146,13 +140,14 @@ export const LISTS = {
       },
       {
         title: 'Member',
-        cell: (m) => name(`${m.name}${m.isSelf ? ' (this agent)' : m.isReplaced ? ' (replaced)' : ''}`),
+        cell: (m) => el('span', 'line', name(m.name), m.isSelf ? ' (this agent)' : m.isReplaced ? ' (replaced)' : ''),
         sort: (a, b) => order(a.name, b.name),
       },
       { title: 'Zone', width: 'c-mid', near: true, cell: (m) => text(m.zone), sort: (a, b) => order(a.zone, b.zone) },
       {
         title: 'Last heard',
         width: 'c-age',
+        near: true,
         isNumber: true,
         cell: (m) => text(m.state === 'reachable' ? '' : age(m)),
         sort: (a, b) => (a.heard ?? -1) - (b.heard ?? -1),
@@ -226,10 +221,16 @@ export const LISTS = {
   },
 };
 
+/** An id is unique only at its member, and the default one names the member already. */
+const memberOf = (i) => (hasDefaultId(i) ? [] : [' on ', name(i.memberName)]);
+
 const calledPart = (service) => service.called / (service.all || 1);
 
 /** A healthy instance without calls is grey, because its weight is 0 on purpose. */
-const callsGrade = ({ out, avoidance, getsCalls, state: grade }) => (out || avoidance ? grade : getsCalls ? 'passing' : 'left');
+function callsGrade(instance) {
+  if (instance.out || instance.avoidance) return instance.state;
+  return instance.getsCalls ? 'passing' : 'left';
+}
 
 function healthyShare(instances) {
   const healthy = instances.filter((instance) => !instance.out).length;

@@ -15,7 +15,8 @@ const GRADES = { live: 'passing', stale: 'critical', connecting: 'warning' };
  */
 export function originText(origin) {
   if (!origin) return '';
-  return `${shown(origin.source)}${origin.stale_since ? `, stale for ${span(Math.max(0, Date.now() - origin.stale_since))}` : ''}`;
+  const stale = origin.stale_since ? `, stale for ${span(Math.max(0, Date.now() - origin.stale_since))}` : '';
+  return `${shown(origin.source)}${stale}`;
 }
 
 function sourceRow(source) {
@@ -27,12 +28,8 @@ function sourceRow(source) {
     .filter((importer) => importer.problem)
     .map((importer) => el('p', 'quiet', `${shown(importer.member)}: ${shown(importer.problem)}`));
   const through = live.length > 0 ? ` through ${list(live)}` : '';
-  return el(
-    'tr',
-    '',
-    name,
-    el('td', '', `${shown(source.kind)}, ${state}: ${count(source.instances, 'instance', 'instances')}${through}`, ...problems),
-  );
+  const words = `${shown(source.kind)}, ${state}: ${count(source.instances, 'instance', 'instances')}${through}`;
+  return el('tr', '', name, el('td', '', words, ...problems));
 }
 
 export function drawSources() {

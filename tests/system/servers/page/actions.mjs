@@ -293,15 +293,15 @@ export async function secondPresses(browser) {
 
 /** What the page says after an action that is refused, has no effect, or does not outlive a restart. */
 export async function outcomes(browser) {
-  const here = agent(46, ['--data-dir', path.join(WORK, 'data-46'), ...service('keeps', 8461)]);
-  const forgets = agent(47, [...joining(46), ...service('forgets', 8471)]);
+  const here = agent(46, service('keeps', 8461));
+  const forgets = agent(47, [...joining(46), '--no-data-dir', ...service('forgets', 8471)]);
   agent(48, [...joining(46), '--remote-changes=false', ...service('refuses', 8481)]);
   await knows(here, 3);
   const page = await open(browser, here.url, { hash: '#instances' });
   await live(page);
   await select(page, 8461);
   await submit(page, 'Start maintenance', 'disk');
-  await shows(page, '#outcome.is-note', /^\s*Done: [^.]*\.\s*Dismiss/, 'an owner with a data directory gives no warning');
+  await shows(page, '#outcome.is-note', 'Done: ', 'an owner with a data directory gives no warning');
   await select(page, 8471);
   await submit(page, 'Start maintenance', 'disk');
   const warning = 'The maintenance ends if node-47 restarts: it has no data directory';

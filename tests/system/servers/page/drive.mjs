@@ -5,7 +5,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { actions, outcomes, rights, secondPresses } from './actions.mjs';
 import { callers } from './callers.mjs';
-import { DESKTOP, FIRST, HOSTILE, PHONE, accessible, agent, check, headline, json, kill, live, open, running, silence, until } from './harness.mjs';
+import { DESKTOP, FIRST, HOSTILE, PHONE, accessible, agent, check, close, headline, json, kill } from './harness.mjs';
+import { live, open, running, shot, shows, silence, until } from './harness.mjs';
 import { longNames, navigation } from './lists.mjs';
 import { StandIn, madeUp } from './stand-in.mjs';
 import { tabs } from './tabs.mjs';
@@ -142,7 +143,18 @@ async function afterTheAlarm(browser) {
     check(page.wrong.length === 0, `no error: ${page.wrong.join('; ')}`);
     await page.context().close();
   }
+  await pictureOfTheGuide(browser, nodes[0]);
   await Promise.all(nodes.slice(0, 7).map(kill));
+}
+
+/** Makes `page.png`, and checks the callers' view of a real agent. */
+async function pictureOfTheGuide(browser, node) {
+  for (let lookup = 0; lookup < 12; lookup += 1) await json(`${node.url}/v2/services/checkout`);
+  const page = await open(browser, node.url, { hash: '#instances?service=checkout' });
+  await shows(page, '.callers tr', /^edge-112/, 'the details of a service have the lookups at an agent');
+  await page.locator('.notice .output').waitFor();
+  await shot(page, 'page');
+  await close(page);
 }
 
 async function aToken(browser) {

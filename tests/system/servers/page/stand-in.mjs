@@ -146,7 +146,7 @@ export class StandIn {
     if (path === '/v2/callers') return this.callers;
     if (path === '/v2/sources') return { schema_version: 1, sources: this.sources };
     if (path === '/v2/members') return { ...base, members: this.members };
-    if (path === '/v2/view') return { ...base, fingerprint: '0000000000000000', members: this.members, instances: this.judged() };
+    if (path === '/v2/view') return { ...base, members: this.members, instances: this.judged() };
     const asked = path.match(/^\/v2\/members\/([^/]+)\/explain$/);
     const member = asked && this.members.find((member) => member.member_id === asked[1]);
     if (!member) return null;

@@ -23,7 +23,7 @@ export async function verdicts(browser) {
   await aFailedCheck(page, here);
   await metadata(page, here);
   await memberTags(page, other);
-  await aGoneService(page, other);
+  await aGoneService(page);
   await close(page);
 }
 
@@ -86,13 +86,13 @@ async function memberTags(page, node) {
   await page.fill('#filter', '');
 }
 
-async function aGoneService(page, node) {
-  await register(node, { Name: 'mail' });
+async function aGoneService(page) {
+  const node = agent(52, [...joining(50), '--service', 'name=mail,addr=127.0.0.1:8025']);
   await page.locator('#tab-services').click();
   await shows(page, '#table tr', /^upmail/, 'a new service is listed');
   await kill(node);
-  // A member that takes the address of the killed one ends that one, with its instances.
-  agent(51, joining(50));
+  await shows(page, '#table tr', /^downmail/, 'it is down when its member is killed');
+  agent(52, joining(50));
   await shows(page, '#table tr', /^gonemail/, 'a service that is gone stays in the list');
   await page.locator('.pick', { hasText: 'mail' }).click();
   await shows(page, '#detail', /no instance is left.*Its latest events/, 'and has details');
