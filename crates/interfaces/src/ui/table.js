@@ -18,8 +18,9 @@ export const rows = {
   /** The filtered and sorted items of the list. */
   items: [],
   list: null,
-  shape: '',
+  /** The rows that exist, and the index of the first one's item. */
   pool: [],
+  begin: 0,
   height: 34,
   /** Key of the row that the keyboard is at. */
   active: null,
@@ -89,7 +90,17 @@ export const rows = {
     setAttribute(line.row, 'aria-rowindex', `${index + 2}`);
     setClass(line.row, chosen.kind === this.list.kind && chosen.key === line.key ? 'is-chosen' : '');
     line.pick.tabIndex = -1;
+    if (line.item === item && line.now === now) return;
+    Object.assign(line, { item, now });
     this.list.columns.forEach((column, at) => renew(line.places[at], ...[column.cell(item, now)].flat()));
+  },
+
+  /** Moves the rows that were scrolled out to the other end. The others keep their items, and need no new layout. */
+  rotate(by) {
+    if (Math.abs(by) >= this.pool.length) return;
+    const moved = by > 0 ? this.pool.slice(0, by) : this.pool.slice(this.pool.length + by);
+    this.body[by > 0 ? 'append' : 'prepend'](...moved.map((line) => line.row));
+    this.pool = [...this.pool.slice(by), ...this.pool.slice(0, by)];
   },
 
   /** Draws the rows near the screen. */
@@ -102,6 +113,7 @@ export const rows = {
     begin = Math.max(0, Math.min(begin, n - visible));
     const lastOnScreen = Math.ceil((window.innerHeight - top) / this.height);
     const end = Math.min(n, Math.max(begin, lastOnScreen) + ROWS_AHEAD);
+    this.rotate(begin - this.begin);
     while (this.pool.length < end - begin) {
       const line = this.row();
       this.pool.push(line);
