@@ -10,9 +10,10 @@ const TAIL_CHARS = 12;
 /** A name that loses its middle if it does not fit. */
 export function name(text) {
   const chars = [...text];
-  const at = chars.length > 2 * TAIL_CHARS ? -TAIL_CHARS : chars.length;
-  const parts = [chars.slice(0, at), chars.slice(at)].map((part) => el('span', '', part.join('')));
-  return Object.assign(el('span', 'name', ...parts), { title: text });
+  const isLong = chars.length > 2 * TAIL_CHARS;
+  const parts = isLong ? [chars.slice(0, -TAIL_CHARS), chars.slice(-TAIL_CHARS)] : [chars];
+  const spans = parts.map((part) => el('span', '', part.join('')));
+  return Object.assign(el('span', isLong ? 'name is-long' : 'name', ...spans), { title: text });
 }
 
 /** A text that loses its end if it does not fit. */

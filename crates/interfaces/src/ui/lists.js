@@ -140,7 +140,7 @@ export const LISTS = {
       },
       {
         title: 'Member',
-        cell: (m) => el('span', 'line', name(m.name), m.isSelf ? ' (this agent)' : m.isReplaced ? ' (replaced)' : ''),
+        cell: (m) => el('span', 'line', name(m.name), el('span', 'is-minor', remarkOn(m))),
         sort: (a, b) => order(a.name, b.name),
       },
       { title: 'Zone', width: 'c-mid', near: true, cell: (m) => text(m.zone), sort: (a, b) => order(a.zone, b.zone) },
@@ -223,6 +223,8 @@ export const LISTS = {
 
 /** An id is unique only at its member, and the default one names the member already. */
 const memberOf = (i) => (hasDefaultId(i) ? [] : [' on ', name(i.memberName)]);
+
+const remarkOn = (member) => (member.isSelf ? ' (this agent)' : member.isReplaced ? ' (replaced)' : '');
 
 const calledPart = (service) => service.called / (service.all || 1);
 

@@ -10,7 +10,7 @@ import { live, open, running, shot, shows, silence, until } from './harness.mjs'
 import { longNames, navigation } from './lists.mjs';
 import { StandIn, madeUp } from './stand-in.mjs';
 import { tabs } from './tabs.mjs';
-import { verdicts } from './verdicts.mjs';
+import { rareVerdicts, verdicts } from './verdicts.mjs';
 
 const { WORK, SHOTS, CHROMIUM, PAGE } = process.env;
 
@@ -334,6 +334,7 @@ const TESTS = {
   secondPresses,
   outcomes,
   verdicts,
+  rareVerdicts,
   callers,
   tabs,
   navigation,

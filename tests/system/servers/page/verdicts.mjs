@@ -1,7 +1,8 @@
-// Tests that the page says what a real agent says: who gets calls, in which zone, and why not.
+// Tests that the page says what the agent says: who gets calls, in which zone, and why not.
 
 import { HOSTILE, agent, check, close, headline, joining, json, kill, listedRows, live, open } from './harness.mjs';
 import { shows, until } from './harness.mjs';
+import { StandIn, madeUp } from './stand-in.mjs';
 
 /** Waits until the agent accepts this request. */
 function put(node, route, body = {}, method = 'PUT') {
@@ -96,4 +97,20 @@ async function aGoneService(page) {
   await shows(page, '#table tr', /^gonemail/, 'a service that is gone stays in the list');
   await page.locator('.pick', { hasText: 'mail' }).click();
   await shows(page, '#detail', /no instance is left.*Its latest events/, 'and has details');
+}
+
+/** Verdicts that do not follow from the record and the state of the member. */
+export async function rareVerdicts(browser) {
+  const standIn = new StandIn(process.env.PAGE, madeUp(1));
+  const [kept, reserve, remote] = standIn.instances;
+  Object.assign(kept, { healthy: false, unhealthy_reason: 'member_down', kept: true, gets_calls: true });
+  Object.assign(reserve, { healthy: false, unhealthy_reason: 'member_down', kept: true, gets_calls: false });
+  Object.assign(remote, { healthy: false, unhealthy_reason: 'loopback', gets_calls: false });
+  const page = await open(browser, await standIn.listen(), { hash: '#instances' });
+  await shows(page, '#table tr', /auth.*no, in reserve/, 'a kept instance is in reserve');
+  await shows(page, '#table tr', /^loopbackbilling.*:8002no/, 'one on the loopback of another machine gets no calls');
+  await page.locator('#table tr', { hasText: 'yes, kept' }).locator('.pick').click();
+  await shows(page, '#detail .sum', /^member down gets calls: it is kept/, 'the details say once that one gets calls');
+  await close(page);
+  standIn.close();
 }
