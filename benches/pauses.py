@@ -83,7 +83,7 @@ class Fault:
     at: float
     lasts: float
 
-    def is_near(self, other: "Fault") -> bool:
+    def is_near(self, other: Fault) -> bool:
         return self.at < other.at + other.lasts + RECOVERY_S and other.at < self.at + self.lasts + RECOVERY_S
 
 
@@ -110,7 +110,7 @@ class Measurement:
     reports: list[Report]
 
     @staticmethod
-    def read(path: Path) -> "Measurement":
+    def read(path: Path) -> Measurement:
         saved = json.loads(path.read_text())
         faults, reports = [Fault(**one) for one in saved["faults"]], [Report(**one) for one in saved["reports"]]
         return Measurement(**{**saved, "faults": faults, "reports": reports})

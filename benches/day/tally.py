@@ -25,7 +25,7 @@ class Timeline:
         (logs / "timeline.json").write_text(json.dumps(asdict(self), indent=1))
 
     @staticmethod
-    def load(logs: Path) -> "Timeline":
+    def load(logs: Path) -> Timeline:
         return Timeline(**json.loads((logs / "timeline.json").read_text()))
 
     def event_at(self, time: float) -> str | None:

@@ -51,7 +51,7 @@ class Member:
         self.process = Agent(program, name, *words, log=self.log, env=env, host=http_ip, port=8500 + number)
         atexit.register(self.process.kill)
 
-    def ready(self) -> "Member":
+    def ready(self) -> Member:
         try:
             self.process.wait_until_ready()
         except ChildProcessError:

@@ -79,7 +79,7 @@ class MixedCluster:
         for agent in list(self.running):
             self.stop(agent)
 
-    def in_both_directions(self, check: "Check", kinds: list[type[Client]]) -> None:
+    def in_both_directions(self, check: Check, kinds: list[type[Client]]) -> None:
         for kind, (first, second) in itertools.product(kinds, itertools.permutations([self.old, self.new])):
             with self.checking(f"{check.__name__}, {kind.__name__}, from {first} to {second}"):
                 check(self, kind(LONG_TTL_S), first, second)

@@ -340,7 +340,7 @@ mod tests {
             ("colour = 3\n", "x.toml:5: unknown field `colour`"),
             ("seeds = 9\n", "x.toml:5: seeds must be 1 to 5"),
             ("network = \"moon\"\n", "x.toml:5: must be loopback, lan, region3, wan5 or mobile"),
-            ("\n[[timeline]]\nat = \"1s\"\n", "x.toml:6: a step cannot have both"),
+            ("\n[[timeline]]\nat = \"1s\"\n", "x.toml:6: a step must have exactly one of"),
             ("\n[[timeline]]\nat = \"1s\"\ncrash = \"any 1\"\nloss = 0.1\n", "x.toml:6: a step cannot have both"),
             ("\n[[timeline]]\nat = \"11s\"\nloss = 0.1\n", "x.toml:6: at = 11s is after"),
             ("\n[[timeline]]\nat = \"1s\"\nloss = 1.5\n", "x.toml:8: \"1.5\" is not within 0 to 1"),

@@ -47,7 +47,7 @@ class Result:
         (folder(row, side) / "result.json").write_text(json.dumps(asdict(self), indent=1))
 
     @staticmethod
-    def load(row: str, side: str) -> "Result | None":
+    def load(row: str, side: str) -> Result | None:
         file = folder(row, side) / "result.json"
         if not file.exists():
             return None

@@ -147,7 +147,7 @@ class Agent(Process):
     def wait_until_ready(self) -> None:
         self.wait_until(f"the agent of {self.log_file.name} is ready", lambda: self.ask("/readyz").status == 200)
 
-    def ask(self, path: str, method: str = "GET", body: object = None, token: str | None = None) -> "Answer":
+    def ask(self, path: str, method: str = "GET", body: object = None, token: str | None = None) -> Answer:
         assert self.port, f"{self.name} has no HTTP server"
         return ask(self.port, path, method, body, {"X-Consul-Token": token} if token else None, 30, self.host)
 
@@ -190,7 +190,7 @@ class Answer(NamedTuple):
     text: str
 
     @staticmethod
-    def read(response: http.client.HTTPResponse) -> "Answer":
+    def read(response: http.client.HTTPResponse) -> Answer:
         headers = {name.lower(): value for name, value in response.getheaders()}
         return Answer(response.status, headers, response.read().decode(errors="replace"))
 

@@ -190,7 +190,7 @@ class Host:
         with inside(self.namespace):
             return self.network.enter_context(Process(command, log, env, cwd or self.network.dir))
 
-    def start(self, name: str, *options: str, env: Variables | None = None, is_observed: bool = False) -> "Host":
+    def start(self, name: str, *options: str, env: Variables | None = None, is_observed: bool = False) -> Host:
         """Starts an agent that listens at all addresses. It does not wait for it."""
         network = self.network
         defaults = {"TIDINGS_KEY": network.key, "TIDINGS_CLUSTER": "shop", "TIDINGS_BIND": with_port("0.0.0.0")}
@@ -206,7 +206,7 @@ class Host:
         assert self.process, f"no agent was started at {self.ip}"
         return self.process
 
-    def wait_until_ready(self) -> "Host":
+    def wait_until_ready(self) -> Host:
         with inside(self.namespace):
             self.agent.wait_until_ready()
         return self
