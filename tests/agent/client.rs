@@ -459,31 +459,26 @@ fn https_trusts_the_authority_that_is_named_and_no_other() {
 
 #[test]
 fn a_watch_prints_what_comes_changes_and_goes() {
-    let agent = Agent::new(&[
-        ("GET /v2/services/web", 404, error("unknown")),
-        ("GET /v2/services/web", 200, web(&[instance("w1", 1, true)])),
-        ("GET /v2/services/web", 200, web(&[instance("w1", 2, true), instance("w2", 1, true)])),
-        ("GET /v2/services/web", 200, web(&[instance("w2", 1, true)])),
-        ("GET /v2/services", 200, services()),
-    ]);
-    let watch = Process::start(&mut tidings_at(&agent.addr, &["watch", "web", "-o", "jsonl"]));
-    let told: Vec<_> = (0..4)
-        .map(|_| watch.find(|_| true))
-        .map(|line| (line["event"].clone(), line["instance"]["record"]["id"].clone()))
-        .collect();
-    let expected = [("added", "w1"), ("changed", "w1"), ("added", "w2"), ("removed", "w1")];
-    assert_eq!(told, expected.map(|(event, id)| (json!(event), json!(id))));
-    let asked = agent.asked();
-    assert!(asked.iter().any(|asked| asked.line.starts_with("GET /v2/services/web?index=")), "{asked:?}");
+    let (_agent, http) = Process::agent("a", &[]);
+    let run = |arguments: &[&str]| assert_eq!(output(&mut tidings_at(&http, arguments)).0, Some(0));
+    let watch = Process::start(&mut tidings_at(&http, &["watch", "web", "-o", "jsonl"]));
+    for (arguments, event, id) in [
+        (&["register", "name=web,id=w1,addr=h:1"][..], "added", "w1"),
+        (&["weight", "w1", "2"], "changed", "w1"),
+        (&["register", "name=web,id=w2,addr=h:2"], "added", "w2"),
+        (&["deregister", "w1"], "removed", "w1"),
+    ] {
+        run(arguments);
+        let line = watch.find(|_| true);
+        assert_eq!((&line["event"], &line["instance"]["record"]["id"]), (&json!(event), &json!(id)));
+    }
 }
 
 #[test]
 fn a_watch_shows_the_status_of_each_instance() {
-    let web = web(&[instance("w1", 1, false)]);
-    let agent = Agent::new(&[("GET /v2/services/web", 200, web), ("GET /v2/services", 200, services())]);
-    let watch = Process::start(&mut tidings_at(&agent.addr, &["watch", "web"]));
-    let line = watch.line();
-    assert!(line.ends_with(" added    w1 critical 10.0.0.7:80 on b weight=1 gets no calls"), "{line}");
+    let (_agent, http) = Process::agent("a", &["--service", "name=web,id=w1,addr=h:1,check=ttl:1h"]);
+    let line = Process::start(&mut tidings_at(&http, &["watch", "web"])).line();
+    assert!(line.ends_with(" added    w1 critical h:1 on a weight=1 gets no calls"), "{line}");
 }
 
 #[cfg(unix)]

@@ -859,6 +859,15 @@ async fn unsupported_requests_get_an_error_with_the_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_batch_of_the_documented_size_has_room_for_metadata() {
+    let a = agent("a", &[]).await;
+    let meta: serde_json::Map<_, _> = (0..10).map(|key| (format!("key-{key}"), json!("v".repeat(64)))).collect();
+    let entry = |port| json!({ "service": "web", "address": { "port": port }, "meta": meta });
+    let batch = json!((1..=1_024).map(entry).collect::<Vec<_>>()).to_string();
+    assert_eq!(a.send("POST", "/v2/registrations", &[], batch).await.status, 200);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn external_services_are_registered_through_the_catalog() {
     let a = agent("a", &[]).await;
     let b = agent("b", &[&a]).await;

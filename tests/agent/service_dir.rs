@@ -56,3 +56,23 @@ fn a_directory_that_is_missing_or_open_to_all_is_refused() {
         assert!(code == Some(2) && error.contains(why), "{error}");
     }
 }
+
+#[test]
+fn a_directory_beyond_a_limit_is_refused_at_once() {
+    let refusal = |fill: &dyn Fn(&Path)| {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        set_mode(dir.path(), 0o755);
+        for name in ["a.toml", "b.toml"] {
+            fill(&dir.path().join(name));
+            set_mode(&dir.path().join(name), 0o644);
+        }
+        let (code, _, error) = output(node("a", &["--service-dir"]).arg(dir.path()));
+        assert_eq!(code, Some(2), "{error}");
+        error
+    };
+    let pipe = |path: &Path| assert!(std::process::Command::new("mkfifo").arg(path).status().unwrap().success());
+    assert!(refusal(&pipe).contains("is not a regular file"));
+    assert!(refusal(&|path| fs::write(path, "\n".repeat(9 << 20)).unwrap()).contains("the limit is 16777216"));
+    let long_list = format!("[[service]]\ntags = [{}]", "1,".repeat(1_000_000));
+    assert!(refusal(&|path| fs::write(path, &long_list).unwrap()).contains("values, the limit is 1000000"));
+}

@@ -12,6 +12,7 @@ pub mod etcd;
 #[cfg(feature = "eureka")]
 #[doc(hidden)]
 pub mod eureka;
+mod large_answers;
 #[cfg(any(feature = "etcd", feature = "zookeeper"))]
 mod lazy_store;
 pub mod metrics;

@@ -48,6 +48,7 @@ pub(super) async fn authorize_and_count(
     let is_head = request.method() == Method::HEAD;
     let mut response = match authorize(&port, api, &request, query) {
         Ok(Some(admitted)) => admitted.run(&port.http, request, next).await,
+        Ok(None) if request.method().is_safe() => run_read(&port.http, request, next).await,
         Ok(None) => next.run(request).await,
         Err(refusal) => refusal.into_response(),
     };
@@ -91,7 +92,11 @@ impl Admitted {
     async fn run(self, http: &HttpState, request: Request, next: Next) -> Response {
         let is_read = request.method().is_safe();
         let answer = async |client| {
-            if is_read { next.run(request).await } else { run_write(&http.registry, client, request, next).await }
+            if is_read {
+                run_read(http, request, next).await
+            } else {
+                run_write(&http.registry, client, request, next).await
+            }
         };
         let (client, end) = match self {
             Self::User(user) => return user.scope(answer(Requester::default())).await,
@@ -103,6 +108,10 @@ impl Admitted {
             () = end.wait(), if is_read => ErrorResponse::new(StatusCode::UNAUTHORIZED, TOKEN_ENDED).into_response(),
         }
     }
+}
+
+async fn run_read(http: &HttpState, request: Request, next: Next) -> Response {
+    http.large_answers.answer(&http.counters, request, |request| next.run(request)).await
 }
 
 /// The label of a route in metrics. It does not show whether a parameter may contain slashes.

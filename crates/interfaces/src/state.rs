@@ -9,6 +9,7 @@ use axum::http::StatusCode;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
+use crate::large_answers::LargeAnswers;
 use tidings::internal::CertificateEnd;
 use tidings::internal::operator::TokenRule;
 use tidings::registry::Registry;
@@ -58,6 +59,7 @@ pub(crate) struct HttpState {
     pub(crate) closing: watch::Receiver<bool>,
     pub(crate) connections: Arc<ClientConnections>,
     pub(crate) counters: Arc<HttpCounters>,
+    pub(crate) large_answers: LargeAnswers,
     pub(crate) dns: Option<DnsCountersHandle>,
     pub(crate) apis: OptionalApis,
     pub(crate) started_at: Instant,
@@ -96,6 +98,7 @@ impl HttpState {
             closing,
             connections: ClientConnections::new(CONNECTIONS_MAX.min(max_connections().0)),
             counters: Arc::default(),
+            large_answers: LargeAnswers::default(),
             dns: config.dns,
             apis: config.apis,
             started_at: Instant::now(),

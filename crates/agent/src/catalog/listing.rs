@@ -1,10 +1,11 @@
 //! Which instances of a service are listed, and which of them get calls. No interface decides that by itself.
 
+use std::cmp::Ordering;
 use std::ops::Deref;
 use std::sync::Arc;
 
 use tidings_core::membership::MemberState;
-use tidings_core::records::Instance;
+use tidings_core::records::{Instance, Key};
 use tidings_core::view::{PackedEntry, Service, ServiceInstance, ViewReader};
 
 /// An instance, with the catalog's decision about it.
@@ -43,6 +44,15 @@ impl Deref for ListedInstance<'_> {
 /// The instances of a service, the healthy ones first.
 pub fn listed(service: &Arc<Service>) -> impl Iterator<Item = ListedInstance<'_>> {
     service.all().iter().map(move |one| ListedInstance { one, gets_calls: gets_calls(service, one) })
+}
+
+/// The instances of a service that have this id. It takes no longer in a large service.
+pub fn listed_with_id<'a>(service: &'a Arc<Service>, id: &Key) -> impl Iterator<Item = ListedInstance<'a>> {
+    let lists = [service.healthy(), service.unhealthy()].into_iter();
+    // No entry is equal, so the search ends before the first with this id.
+    let order = move |one: &ServiceInstance| one.instance.id.cmp(id).then(Ordering::Greater);
+    let found = lists.flat_map(move |list| list.from(order).take_while(move |one| one.instance.id == *id));
+    found.map(move |one| ListedInstance { one, gets_calls: gets_calls(service, one) })
 }
 
 /// The services that have such an instance. Decodes nothing.

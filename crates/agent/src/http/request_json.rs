@@ -17,19 +17,22 @@ use crate::formats::json_body;
 /// Maximum size of a request body, in bytes.
 pub const BODY_BYTES_MAX: usize = 512 * 1024;
 
+/// Maximum size of the body of a batch of registrations, in bytes.
+pub const BATCH_BYTES_MAX: usize = 2 * 1024 * 1024;
+
 /// Longest time for receiving a request body.
 const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// A request body parsed as JSON, whatever its content type. An empty body counts as an empty object.
-pub struct RequestJson(pub Value);
+pub struct RequestJson<const BYTES_MAX: usize = BODY_BYTES_MAX>(pub Value);
 
-impl<S: Sync> FromRequest<S> for RequestJson {
+impl<S: Sync, const BYTES_MAX: usize> FromRequest<S> for RequestJson<BYTES_MAX> {
     type Rejection = ErrorResponse;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, ErrorResponse> {
         let (head, body) = request.into_parts();
         let counters = head.extensions.get::<Arc<HttpCounters>>().expect("the listener adds them to every request");
-        Ok(Self(json_body::parse(&read_in_time(body, counters).await?)?))
+        Ok(Self(json_body::parse(&read_at_most(body, BYTES_MAX, counters).await?)?))
     }
 }
 
@@ -61,7 +64,7 @@ async fn read(body: Body, bytes_max: usize, figures: &HttpCounters) -> Result<Ve
         let Some(frame) = frame else { return unfinished.finish() };
         let frame = frame.map_err(|error| match error.is::<LengthLimitError>() {
             true => {
-                let text = format!("the body has more than {bytes_max} bytes");
+                let text = format!("the body has more than {bytes_max} bytes, which is the limit; send less at once");
                 ErrorResponse::new(StatusCode::PAYLOAD_TOO_LARGE, text).closing_connection()
             }
             false => ErrorResponse::bad_request(format!("cannot read the request body: {error}")),

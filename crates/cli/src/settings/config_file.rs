@@ -18,7 +18,10 @@ use super::{service_table, spelling};
 use tidings_agent_runtime::services::ServiceDefinition;
 
 /// Largest size of a configuration file, in bytes. A larger file is refused.
-const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;
+pub(super) const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;
+
+/// The most values in a file. The parser needs a few hundred bytes for each, however short it is.
+const VALUES_MAX: usize = 1_000_000;
 
 /// Largest edit distance from a known key at which an unknown key counts as a misspelling. The error then suggests the
 /// known key.
@@ -51,6 +54,10 @@ impl ConfigFile {
 
     /// Parses the content of a configuration file. `path` only appears in errors.
     pub(crate) fn parse(path: &Path, text: &str, settings: &[Arg]) -> Result<Self, Vec<FileError>> {
+        let values = text.bytes().filter(|byte| b",=[{".contains(byte)).count();
+        if values > VALUES_MAX {
+            return Err(vec![FileError::TooManyValues { path: path.to_owned(), values }]);
+        }
         let text = &tidings_commands::toml_spaces::with_plain_spaces(text);
         let reader = ConfigFileReader { path, text, settings };
         let table = DeTable::parse(text).map_err(|error| {
@@ -78,6 +85,8 @@ pub(crate) enum FileError {
     Read { path: PathBuf, error: TextFileError },
     #[error("{}: other users can write this file (mode {mode:03o}) and add commands; chmod go-w it", path.display())]
     Writable { path: PathBuf, mode: u32 },
+    #[error("{}: it has about {values} values, the limit is {VALUES_MAX}; shorten its lists", path.display())]
+    TooManyValues { path: PathBuf, values: usize },
     #[error("{place}: {message}")]
     Syntax { place: String, message: String },
     #[error("{place}: unknown key {key:?}{hint}")]

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Arg;
 use tidings_agent_runtime::services::{LOCAL_INSTANCES_MAX, check_definitions};
 
-use super::config_file::{ConfigFile, FileError};
+use super::config_file::{ConfigFile, FILE_BYTES_MAX, FileError};
 use super::config_location::mode_if_others_can_write;
 use super::merge::{GivenValues, MergedArguments};
 use super::node_args::instance_id;
@@ -22,7 +22,14 @@ pub(super) fn add_services(merged: &mut MergedArguments, settings: &[Arg]) -> Re
     let Some(dir) = merged.first("service_dir").map(PathBuf::from) else { return Ok(()) };
     let paths = list(&dir).map_err(|why| CliFailure::new(Exit::Usage, format!("service_dir {dir:?}: {why}")))?;
     let mut services = DirectoryServices::beside(merged, settings, &dir);
-    let errors: Vec<_> = paths.iter().filter_map(|path| services.read(path).err()).collect();
+    let mut errors = Vec::new();
+    for path in &paths {
+        errors.extend(services.read(path).err());
+        if services.files.len() > LOCAL_INSTANCES_MAX {
+            errors.push(format!("{dir:?} has more than {LOCAL_INSTANCES_MAX} services; move some to another agent"));
+            break;
+        }
+    }
     if !errors.is_empty() {
         return Err(CliFailure::new(Exit::Usage, errors.join("\nerror: ")));
     }
@@ -46,10 +53,15 @@ fn list(dir: &Path) -> Result<Vec<PathBuf>, String> {
     if let Some(mode) = mode_if_others_can_write(&fs::metadata(dir).map_err(unreadable)?) {
         return Err(format!("other users can write it (mode {mode:03o}) and add commands; chmod go-w it"));
     }
-    let mut paths = Vec::new();
+    let (mut paths, mut bytes) = (Vec::new(), 0);
     for entry in entries {
         let path = entry.map_err(unreadable)?.path();
         if is_service_file(&path) {
+            // Reading tells what is wrong with a file that has no metadata.
+            match fs::metadata(&path) {
+                Ok(about) if !about.is_file() => return Err(format!("{path:?} is not a regular file; remove it")),
+                about => bytes += about.map_or(0, |about| about.len()),
+            }
             paths.push(path);
         } else if !is_hidden(&path) {
             print_to_stderr(&format!("warning: {path:?} is not read, because its name does not end with .toml\n"));
@@ -57,6 +69,9 @@ fn list(dir: &Path) -> Result<Vec<PathBuf>, String> {
         if paths.len() > LOCAL_INSTANCES_MAX {
             return Err(format!("it has more than {LOCAL_INSTANCES_MAX} files; move some to another agent"));
         }
+    }
+    if bytes > FILE_BYTES_MAX {
+        return Err(format!("its files have {bytes} bytes, the limit is {FILE_BYTES_MAX}; move some to another agent"));
     }
     paths.sort();
     Ok(paths)
@@ -90,6 +105,9 @@ impl DirectoryServices {
         let name = path.display();
         let mut file = ConfigFile::read(path, &self.allowed).map_err(|errors| describe(&errors[0]))?;
         let (specs, _) = file.values.remove("service").unwrap_or_default();
+        if file.services.is_empty() {
+            print_to_stderr(&format!("warning: {path:?} has no service\n"));
+        }
         for service in &file.services {
             let id = instance_id(&service.instance, &self.member).to_string();
             if let Some(other) = self.files.insert(id.clone(), name.to_string()) {

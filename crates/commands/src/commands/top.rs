@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ratatui::Frame;
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
-use ratatui::layout::{Constraint, Layout};
+use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::style::{Color, Style, Stylize as _};
 use ratatui::text::{Line, Text};
 use ratatui::widgets::{Block, Cell, Row, Table, TableState};
@@ -29,7 +29,7 @@ use crate::output::faults::MemberFaults;
 use crate::output::notices;
 use crate::output::table::{self, printable};
 use crate::spec::parse_span;
-use tidings_agent_runtime::v2::{AgentJson, InstancesJson, MembersJson, ServicesJson};
+use tidings_agent_runtime::v2::{AgentJson, InstanceJson, InstancesJson, MembersJson, ServicesJson};
 
 /// The maximum number of pressed keys that wait to be handled.
 const KEYS_WAITING_MAX: usize = 64;
@@ -76,7 +76,7 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
     }
     let api = AgentClient::of(&args.common.api)?;
     // The first request is sent before the program takes over the terminal, so that an error is printed normally.
-    let mut board = TopScreen::new(ask(api.clone()).await?);
+    let mut board = TopScreen::new(ask(api.clone(), None).await?);
     let mut faults = MemberFaults::default();
     add_faults(&mut faults, &api, &mut board.answers.members.members).await;
     board.filter = args.text.unwrap_or_default();
@@ -96,7 +96,7 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
                 // The request runs beside the handling of keys, so the user can end the program even if the agent does
                 // not answer.
                 _ = tick.tick(), if !board.is_paused && asking.is_none() => {
-                    asking = Some(tokio::spawn(ask(api.clone())));
+                    asking = Some(tokio::spawn(ask(api.clone(), board.answers.index)));
                 }
                 asked = async { asking.as_mut().expect("there is a request under way").await }, if asking.is_some() => {
                     asking = None;
@@ -122,19 +122,22 @@ struct AgentAnswers {
     agent: AgentJson,
     members: MembersJson,
     services: ServicesJson,
-    instances: InstancesJson,
+    /// The change index of all instances.
+    index: Option<u64>,
+    /// Empty if the index is the known one.
+    instances: Vec<InstanceJson>,
 }
 
-async fn ask(api: AgentClient) -> Result<AgentAnswers, CliFailure> {
-    let (agent, members, services, instances) = tokio::join!(
-        api.read("/v2/agent"),
-        api.read("/v2/members"),
-        api.read(EVERY_SERVICE),
-        api.read("/v2/instances?namespace=*")
-    );
-    let mut all = AgentAnswers { agent: agent?, members: members?, services: services?, instances: instances? };
-    add_gone_rows(&mut all.services);
-    Ok(all)
+async fn ask(api: AgentClient, known_index: Option<u64>) -> Result<AgentAnswers, CliFailure> {
+    let (agent, members, services) =
+        tokio::join!(api.read("/v2/agent"), api.read("/v2/members"), api.get_newer(EVERY_SERVICE, None));
+    let (agent, members, (index, mut services)) = (agent?, members?, services?);
+    add_gone_rows(&mut services);
+    let instances = match index.is_some() && index == known_index {
+        true => Vec::new(),
+        false => api.read::<InstancesJson>("/v2/instances?namespace=*").await?.instances,
+    };
+    Ok(AgentAnswers { agent, members, services, index, instances })
 }
 
 /// Starts a thread that reads the pressed keys, because reading them blocks. The thread ends with the process, or when
@@ -164,7 +167,15 @@ impl TopScreen {
         }
     }
 
-    fn take(&mut self, answers: AgentAnswers) {
+    fn take(&mut self, mut answers: AgentAnswers) {
+        if answers.index.is_some() && answers.index == self.answers.index {
+            answers.instances = std::mem::take(&mut self.answers.instances);
+            let members = answers.members.members.iter();
+            let ages: BTreeMap<_, _> = members.map(|one| (&one.member_id, one.evidence_ms)).collect_tree();
+            for lost in answers.instances.iter_mut().filter(|one| one.member_state != MemberState::Reachable) {
+                lost.evidence_ms = ages.get(&lost.member_id).copied().unwrap_or(lost.evidence_ms);
+            }
+        }
         self.answers = answers;
         self.error = None;
     }
@@ -225,7 +236,7 @@ impl TopScreen {
         let member_rows = SelectedRows::of(&all.members.members, |member| filter.selects_member(member));
         let service_rows = SelectedRows::of(&all.services.services, |service| filter.selects_service(service));
         let zones: BTreeMap<_, _> = all.members.members.iter().map(|one| (&one.member_id, &*one.zone)).collect_tree();
-        let instance_rows = SelectedRows::of(&all.instances.instances, |instance| {
+        let instance_rows = SelectedRows::of(&all.instances, |instance| {
             filter.selects_instance(instance, zones.get(&instance.member_id).copied())
         });
         let height = |rows: usize| u16::try_from(rows + 3).unwrap_or(u16::MAX);
@@ -241,22 +252,16 @@ impl TopScreen {
         ])
         .areas(frame.area());
         frame.render_widget(Text::from(heading), head);
-        // The border takes two columns.
-        let width = usize::from(frame.area().width.saturating_sub(2));
-        let lists = [
-            (members, list_table("members", &member_rows, MEMBERS, self.list == 0, width)),
-            (services, list_table("services", &service_rows, SERVICES, self.list == 1, width)),
-            (instances, list_table("instances", &instance_rows, INSTANCES, self.list == 2, width)),
-        ];
-        for ((area, table), place) in lists.into_iter().zip(&mut self.places) {
-            frame.render_stateful_widget(table, area, place);
-        }
+        let (list, [of_members, of_services, of_instances]) = (self.list, &mut self.places);
+        member_rows.draw(frame, members, "members", MEMBERS, (of_members, list == 0));
+        service_rows.draw(frame, services, "services", SERVICES, (of_services, list == 1));
+        instance_rows.draw(frame, instances, "instances", INSTANCES, (of_instances, list == 2));
         frame.render_widget(self.footline(), foot);
     }
 
     fn heading(&self) -> Vec<Line<'static>> {
-        let AgentAnswers { agent, members, services, instances } = &self.answers;
-        let (members, instances) = (&members.members, &instances.instances);
+        let AgentAnswers { agent, members, services, instances, .. } = &self.answers;
+        let members = &members.members;
         let reachable = members.iter().filter(|member| member.state == MemberState::Reachable).count();
         let called = instances.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
         let counts = Line::from(notices::counts((reachable, members.len()), (called, instances.len()))).bold();
@@ -310,6 +315,28 @@ impl<'a, R> SelectedRows<'a, R> {
         Self { rows: all.iter().filter(|row| is_selected(row)).collect(), total: all.len() }
     }
 
+    /// Makes cells only for the rows that fit. `is_here` says whether the keys move in this list.
+    fn draw(
+        &self,
+        frame: &mut Frame<'_>,
+        area: Rect,
+        title: &str,
+        columns: &[Column<R>],
+        (place, is_here): (&mut TableState, bool),
+    ) {
+        // The border takes two columns and two lines, and the head one line.
+        let (width, height) = (usize::from(area.width.saturating_sub(2)), usize::from(area.height.saturating_sub(3)));
+        let selected = place.selected().map(|row| row.min(self.rows.len().saturating_sub(1)));
+        let row = selected.unwrap_or_default();
+        let first = place.offset().min(self.rows.len().saturating_sub(height));
+        let first = first.max((row + 1).saturating_sub(height)).min(row);
+        *place = TableState::new().with_offset(first).with_selected(selected);
+        let visible = &self.rows[first..self.rows.len().min(first + height)];
+        let table = list_table(format!(" {} {title} ", self.count()), visible, columns, is_here, width);
+        let mut in_visible = TableState::new().with_selected(selected.map(|row| row - first));
+        frame.render_stateful_widget(table, area, &mut in_visible);
+    }
+
     fn count(&self) -> String {
         if self.rows.len() == self.total {
             self.total.to_string()
@@ -320,14 +347,7 @@ impl<'a, R> SelectedRows<'a, R> {
 }
 
 /// A list on the screen. `is_here` says whether the keys move in it. Cells are cut to fit `width`, with a mark.
-fn list_table<R>(
-    title: &str,
-    selected: &SelectedRows<'_, R>,
-    columns: &[Column<R>],
-    is_here: bool,
-    width: usize,
-) -> Table<'static> {
-    let all = &selected.rows;
+fn list_table<R>(title: String, all: &[&R], columns: &[Column<R>], is_here: bool, width: usize) -> Table<'static> {
     // Empty columns are left out, as in other tables.
     let is_used = |column: &&Column<R>| all.is_empty() || all.iter().any(|row| !(column.cell)(row).0.is_empty());
     let columns: Vec<&Column<R>> = columns.iter().filter(|column| !column.is_wide).filter(is_used).collect();
@@ -342,7 +362,7 @@ fn list_table<R>(
         Row::new(row.iter().zip(&widths).map(|((text, style), width)| cell(&table::cut(text, *width), style)))
     });
     let head = Row::new(columns.iter().zip(&widths).map(|(column, width)| table::cut(column.head, *width))).dim();
-    let block = Block::bordered().title(format!(" {} {title} ", selected.count()));
+    let block = Block::bordered().title(title);
     let block = block.border_style(if is_here { Style::new().fg(Color::Cyan) } else { Style::new().dim() });
     let mark = if is_here { Style::new().reversed() } else { Style::new() };
     let table = Table::new(body, widths.iter().map(|width| Constraint::Length(*width as u16)))
@@ -387,7 +407,8 @@ mod tests {
             agent: typed(agent(json!({ "cluster": "demo", "insecure": true }))),
             members: typed(json!({ "stale": false, "members": members })),
             services: typed(json!({ "stale": false, "services": [service] })),
-            instances: typed(json!({ "stale": false, "instances": [instance] })),
+            index: None,
+            instances: vec![typed(instance)],
         })
     }
 
@@ -451,6 +472,21 @@ mod tests {
         let mut board = board();
         after(&mut board, [KeyCode::Char('/')]);
         assert!(!board.handle_key(&Event::Key(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL))));
+    }
+
+    #[test]
+    fn a_long_list_scrolls_to_its_selected_row() {
+        let mut board = board();
+        let numbered = |number| {
+            let mut one = board.answers.instances[0].clone();
+            std::sync::Arc::make_mut(&mut one.record).id = format!("i{number:03}").as_str().into();
+            one
+        };
+        board.answers.instances = (0..500).map(numbered).collect();
+        let text = after(&mut board, [KeyCode::Tab, KeyCode::Tab, KeyCode::End]);
+        assert!(text.contains("i499") && text.contains("i490") && !text.contains("i000"), "{text}");
+        let text = after(&mut board, [KeyCode::Up; 100]);
+        assert!(text.contains("i399") && text.contains("i405") && !text.contains("i398"), "{text}");
     }
 
     #[test]

@@ -183,7 +183,7 @@ fn local_key(http: &HttpState, id: &str) -> Result<Key, ErrorResponse> {
 
 pub(super) async fn services(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&INSTANCES)?;
-    let services = api.shapes.own_services(&query.scope, None);
+    let services = api.shapes.own_services(&query.scope);
     let mine = api.shapes.own_entries(&services).map(|entry| entry.service).filter(|instance| filter.matches(instance));
     let datacenter = &*api.http.datacenter;
     let mine: BTreeMap<_, _> = mine
@@ -199,11 +199,12 @@ pub(super) async fn service(
     Path(id): Path<String>,
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
+    let key = Key::from(id.as_str());
     let asked = query.parameters.text("hash").map(str::to_owned);
     let deadline = tokio::time::Instant::now() + query.blocking.wait;
     loop {
-        let services = api.shapes.own_services(api.http.reader.scope(), Some(&id));
-        let found = api.shapes.own_entries(&services).find(|entry| entry.service.id == id);
+        let service = api.shapes.service_of_own(&key);
+        let found = service.as_ref().and_then(|service| api.shapes.own_entry(service, &key));
         let Some(entry) = found else { return Err(ErrorResponse::not_found(format!("unknown service ID: {id}"))) };
         let name = nearest_name(&entry.service.service).into_owned();
         // The change index is read before the hash is compared. So a change in between ends the wait below at once.
@@ -222,7 +223,7 @@ pub(super) async fn service(
             return Ok(response);
         }
         drop(entry);
-        drop(services);
+        drop(service);
         api.http.wait_for_change(&api.indexes, subject, BlockingQuery { index, wait: left }).await;
         api.http.require_ready()?;
     }
@@ -230,7 +231,7 @@ pub(super) async fn service(
 
 pub(super) async fn checks(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&CHECKS)?;
-    let services = api.shapes.own_services(&query.scope, None);
+    let services = api.shapes.own_services(&query.scope);
     let members = api.http.reader.members();
     let own = api.http.registry.id();
     let mut checks = BTreeMap::new();
@@ -314,9 +315,9 @@ pub(super) async fn health_by_id(
     Path(id): Path<String>,
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
-    let services = api.shapes.own_services(api.http.reader.scope(), Some(&id));
-    let health =
-        AggregatedHealth::of(api.shapes.own_entries(&services).filter(|entry| entry.service.id == id).collect());
+    let key = Key::from(id.as_str());
+    let service = api.shapes.service_of_own(&key);
+    let health = AggregatedHealth::of(service.iter().filter_map(|it| api.shapes.own_entry(it, &key)).collect());
     Ok(health.answer(&query, true))
 }
 

@@ -11,7 +11,7 @@ use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::{ConsulSummaries, ExternalInstances};
 use super::texts::ConsulTexts;
 use tidings_agent_runtime::catalog::index::{ScopedSubject, WatchedSubject};
-use tidings_agent_runtime::catalog::listing::{ListedInstance, listed, services_with};
+use tidings_agent_runtime::catalog::listing::{ListedInstance, listed, listed_with_id, services_with};
 use tidings_agent_runtime::catalog::memo::InstanceMemo;
 use tidings_agent_runtime::catalog::regions::region_of;
 use tidings_agent_runtime::catalog::spellings::Spellings;
@@ -26,7 +26,7 @@ use tidings_agent_runtime::verdicts::calls::ON_REMOTE_LOOPBACK;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::ledger::metadata::is_at_stand_in;
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::{Instance, InstanceStatus, Origin};
+use tidings_core::records::{Instance, InstanceStatus, Key, Origin};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{KeepReason, PackedEntry, Service, ServiceInstance, ViewReader};
 
@@ -268,11 +268,25 @@ impl ConsulShapes {
         }
     }
 
-    /// The services in a scope that have an instance of this agent; with `id`, the instance with that id.
-    pub(super) fn own_services(&self, scope: &LookupScope, id: Option<&str>) -> Vec<Arc<Service>> {
+    /// The services in which this agent has an instance.
+    pub(super) fn own_services(&self, scope: &LookupScope) -> Vec<Arc<Service>> {
         let own = self.own_id();
-        let reader = self.reader.scoped(scope.clone());
-        services_with(&reader, |one| one.member.peer.id == own && id.is_none_or(|id| one.instance.id().as_str() == id))
+        services_with(&self.reader.scoped(scope.clone()), |one| one.member.peer.id == own)
+    }
+
+    /// The service of this agent's instance with this id.
+    pub(super) fn service_of_own(&self, id: &Key) -> Option<Arc<Service>> {
+        let stated = self.services.with_writes(|writes| Some(Arc::clone(writes.instances().get(id)?.stated())))?;
+        self.reader.service(&stated.service)
+    }
+
+    /// The instance of this agent's own node that has this id.
+    pub(super) fn own_entry<'a>(&'a self, service: &'a Arc<Service>, id: &Key) -> Option<ServiceEntry<'a>> {
+        listed_with_id(service, id).find(|offered| self.is_of_own_node(offered)).map(|offered| self.entry(offered))
+    }
+
+    fn is_of_own_node(&self, offered: &ListedInstance<'_>) -> bool {
+        offered.member.peer.id == self.own_id() && !offered.instance.meta.contains_key(EXTERNAL_NODE)
     }
 
     /// The services that have an instance on an external node.
@@ -284,10 +298,8 @@ impl ConsulShapes {
 
     /// The instances of this agent's own node, whether registered over HTTP, by the configuration or by the program.
     pub(super) fn own_entries<'a>(&'a self, services: &'a [Arc<Service>]) -> impl Iterator<Item = ServiceEntry<'a>> {
-        let own = self.own_id();
-        let all = services.iter().flat_map(listed);
-        all.filter(move |offered| offered.member.peer.id == own && !offered.instance.meta.contains_key(EXTERNAL_NODE))
-            .map(|offered| self.entry(offered))
+        let own = services.iter().flat_map(listed).filter(|offered| self.is_of_own_node(offered));
+        own.map(|offered| self.entry(offered))
     }
 
     /// Whether responses about a subject contain data that only this agent has: its own checks.

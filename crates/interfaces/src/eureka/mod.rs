@@ -1,6 +1,7 @@
 //! `/eureka`: Eureka's API, in XML and JSON. `docs/interfaces/eureka.md` lists the requests. The module is public only
 //! for fuzzing.
 
+mod json;
 mod listing;
 mod registration;
 mod shape;
@@ -30,7 +31,7 @@ use tidings_agent_runtime::catalog::index::WatchedSubject;
 use tidings_agent_runtime::catalog::listing::services_with;
 use tidings_agent_runtime::catalog::regions::region_named;
 use tidings_agent_runtime::http::content_negotiation::{quality, ranges};
-use tidings_agent_runtime::http::error_response::{ErrorResponse, json, with_type};
+use tidings_agent_runtime::http::error_response::{ErrorResponse, with_type};
 use tidings_agent_runtime::http::query::QueryString;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
@@ -206,7 +207,7 @@ impl EurekaResponse<'_> {
     fn to_response(&self, form: EurekaFormat) -> Response {
         let mut response = match form {
             EurekaFormat::Xml => with_type(StatusCode::OK, "application/xml", xml::to_xml(self)),
-            EurekaFormat::Json => json(StatusCode::OK, &self.as_json()),
+            EurekaFormat::Json => with_type(StatusCode::OK, "application/json", json::to_json(self)),
         };
         let headers = response.headers_mut();
         headers.insert(header::VARY, HeaderValue::from_static("accept"));

@@ -220,7 +220,7 @@ mod tests {
             let instance = parse_registration("WEB", body.to_string().as_bytes()).unwrap();
             let listed = offered(instance.clone());
             let response = EurekaResponse::Instance(info(&listed));
-            for bytes in [xml::to_xml(&response), response.as_json().to_string().into_bytes()] {
+            for bytes in [xml::to_xml(&response), super::super::json::to_json(&response)] {
                 proptest::prop_assert_eq!(&parse_registration("web", &bytes).unwrap(), &instance);
             }
         }

@@ -1,11 +1,8 @@
-//! The content of Eureka responses, and its JSON format. Knows nothing of requests.
+//! The content of Eureka responses. Knows nothing of requests.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-
-use super::EurekaResponse;
 use super::registration::EurekaDetails;
 use crate::state::HttpState;
 use tidings::internal::unix_ms;
@@ -132,40 +129,6 @@ impl<'a> EurekaInstance<'a> {
             renewed_ms,
         }
     }
-
-    pub(super) fn as_json(&self) -> Value {
-        let port = |port: &EurekaPort| json!({ "$": port.number, "@enabled": port.is_enabled.to_string() });
-        json!({
-            "instanceId": self.details.id,
-            "hostName": self.details.host,
-            "app": self.app,
-            "ipAddr": self.ip,
-            "status": self.status,
-            "overriddenStatus": self.details.overridden,
-            "port": port(&self.port),
-            "securePort": port(&self.secure_port),
-            "countryId": 1,
-            "dataCenterInfo": { "@class": DATA_CENTER, "name": "MyOwn" },
-            "leaseInfo": {
-                "renewalIntervalInSecs": self.details.renewal_s,
-                "durationInSecs": self.details.duration_s,
-                "registrationTimestamp": self.registered_ms,
-                "lastRenewalTimestamp": self.renewed_ms,
-                "evictionTimestamp": 0,
-                "serviceUpTimestamp": self.registered_ms,
-            },
-            "metadata": self.metadata,
-            "homePageUrl": self.details.home_url,
-            "statusPageUrl": self.details.status_url,
-            "healthCheckUrl": self.details.health_url,
-            "vipAddress": self.details.vip,
-            "secureVipAddress": self.details.secure_vip,
-            "isCoordinatingDiscoveryServer": "false",
-            "lastUpdatedTimestamp": self.registered_ms.to_string(),
-            "lastDirtyTimestamp": self.details.dirty_ms.to_string(),
-            "actionType": self.action,
-        })
-    }
 }
 
 /// The metadata of an instance, with its properties for which Eureka has no field. The instance's own keys take
@@ -213,25 +176,6 @@ pub(super) fn hash_code(statuses: impl Iterator<Item = (&'static str, usize)>) -
     counts.into_iter().map(|(status, count)| format!("{status}_{count}_")).collect()
 }
 
-impl EurekaResponse<'_> {
-    pub(super) fn as_json(&self) -> Value {
-        let app = |name: &str, all: &[EurekaInstance<'_>]| {
-            let instances: Vec<_> = all.iter().map(EurekaInstance::as_json).collect();
-            json!({ "name": name, "instance": instances })
-        };
-        match self {
-            Self::Apps(apps) => {
-                let all: Vec<_> = apps.by_name.iter().map(|(name, all)| app(name, all)).collect();
-                let inner =
-                    json!({ "versions__delta": apps.version, "apps__hashcode": apps.hash_code, "application": all });
-                json!({ "applications": inner })
-            }
-            Self::App(name, all) => json!({ "application": app(name, all) }),
-            Self::Instance(info) => json!({ "instance": info.as_json() }),
-        }
-    }
-}
-
 #[cfg(test)]
 pub(super) mod tests {
     use std::net::SocketAddr;
@@ -275,17 +219,5 @@ pub(super) mod tests {
         let apps = EurekaApplications::of(all);
         assert_eq!(apps.hash_code, "DOWN_1_UP_2_");
         assert_eq!(EurekaApplications::of(Vec::new()).hash_code, "");
-    }
-
-    #[test]
-    fn ports_are_told_with_whether_they_are_served() {
-        let plain = offered(web());
-        let told = EurekaInstance::of(&plain, 0).as_json();
-        assert_eq!(told["port"], json!({ "$": 80, "@enabled": "true" }));
-        assert_eq!(told["securePort"], json!({ "$": 443, "@enabled": "false" }));
-        assert_eq!((&told["homePageUrl"], &told["instanceId"]), (&json!("http://10.0.0.7:80/"), &json!("local:web-1")));
-        let secure = offered(web().with_protocol("https"));
-        let told = EurekaInstance::of(&secure, 0).as_json();
-        assert_eq!((&told["port"]["@enabled"], &told["securePort"]["$"]), (&json!("false"), &json!(80)));
     }
 }

@@ -26,6 +26,7 @@ pub(super) mod patch;
 mod query;
 mod read;
 mod routes;
+mod service_changes;
 mod sources;
 mod tags;
 mod withheld;
@@ -39,11 +40,9 @@ use axum::extract::{FromRef, MatchedPath, Request, State};
 use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
-use tokio::sync::Mutex;
 
 pub use self::event_stream::STREAMS_MAX;
 use self::query::V2Query;
-use self::read::SharedView;
 use super::operations::join::{JOIN_WAIT, addresses, join_addresses};
 use super::operations::{drain_all, member};
 use super::state::HttpState;
@@ -85,8 +84,6 @@ async fn refuse_unknown_parameters(
 pub(super) struct V2Api {
     http: Arc<HttpState>,
     indexes: Arc<ChangeIndexes>,
-    /// The last response with the whole view. Locked while a new one is made, so that concurrent requests share it.
-    shared_view: Arc<Mutex<Option<SharedView>>>,
     summaries: Arc<ServiceSummaries<types::ServiceSummaryJson>>,
     instance_texts: Arc<InstanceMemo<Arc<[u8]>>>,
     kept_events: history::KeptEvents,
@@ -133,7 +130,6 @@ impl V2Api {
             indexes,
             summaries,
             instance_texts: Arc::default(),
-            shared_view: Arc::default(),
             recent_surveys: Arc::default(),
             followed_topics: Arc::default(),
         }

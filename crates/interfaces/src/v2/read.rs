@@ -5,14 +5,11 @@ use std::hash::Hasher as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
 use serde_json::Value;
-use tokio::sync::Mutex;
-use tokio::time::Instant;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::json::{self, ok};
@@ -26,7 +23,7 @@ use super::types::{
 };
 use super::{V2Api, member as find};
 use crate::state::HttpState;
-use tidings_agent_runtime::catalog::caller::{CallerMachine, all_for_caller, caller, for_caller};
+use tidings_agent_runtime::catalog::caller::{all_for_caller, for_caller};
 use tidings_agent_runtime::catalog::index::WatchedSubject;
 use tidings_agent_runtime::catalog::listing::{ListedInstance, listed};
 use tidings_agent_runtime::catalog::memo::json_text;
@@ -200,26 +197,36 @@ pub(super) async fn service(
         };
         return Ok(add_index(index, ErrorResponse::not_found(known).into_response()));
     };
-    let is_wanted = |offered: &ListedInstance<'_>| {
-        (!query.is_healthy || offered.gets_calls)
-            && query.parameters.values("tag").all(|tag| offered.instance.tags.contains(tag))
-            && query.matches_filter(offered)
-    };
-    let has_instance = |service: &Arc<Service>| {
-        listed(service).any(|one| one.gets_calls && one.instance.weight > 0 && is_wanted(&one))
-    };
-    let regions = api.http.within(&query.scope).failover_regions();
-    let elsewhere = regions.iter().filter_map(|region| region.service(&name)).map(for_caller);
-    let service = for_caller(service);
-    let service = [Arc::clone(&service)].into_iter().chain(elsewhere).find(has_instance).unwrap_or(service);
-    let instances: Vec<_> = listed(&service).filter(is_wanted).collect();
+    let service = at_home_or_abroad(&api.http, service, &query);
+    let instances: Vec<_> = listed(&service).filter(|one| is_wanted(one, &query)).collect();
     let is_of_home = *query.scope.lookup_region() == LookupRegion::Home;
     let failover = is_of_home.then(|| failover_region(&api.http.within(&query.scope), &name)).flatten();
     let text = service_text(&api, &service, &instances, failover);
     Ok(add_index(index, with_type(StatusCode::OK, "application/json", text)))
 }
 
-/// Joins the kept texts of the instances. Each lacks only the age of its evidence, which changes all the time.
+pub(super) fn is_wanted(offered: &ListedInstance<'_>, query: &V2Query) -> bool {
+    (!query.is_healthy || offered.gets_calls)
+        && query.parameters.values("tag").all(|tag| offered.instance.tags.contains(tag))
+        && query.matches_filter(offered)
+}
+
+/// The service as this client sees it. With failover, that of the first region which has a wanted instance for calls.
+pub(super) fn at_home_or_abroad(http: &HttpState, service: Arc<Service>, query: &V2Query) -> Arc<Service> {
+    let has_instance = |service: &Arc<Service>| {
+        listed(service).any(|one| one.gets_calls && one.instance.weight > 0 && is_wanted(&one, query))
+    };
+    let (service, regions) = (for_caller(service), http.within(&query.scope).failover_regions());
+    let elsewhere = regions.iter().filter_map(|region| region.service(service.name())).map(for_caller);
+    [Arc::clone(&service)].into_iter().chain(elsewhere).find(has_instance).unwrap_or(service)
+}
+
+/// The kept texts of the instances. Each lacks only the age of its evidence, which changes all the time.
+pub(super) fn texts_without_age(api: &V2Api, service: &Service, instances: &[ListedInstance<'_>]) -> Vec<Arc<[u8]>> {
+    let without_age = |one| json_text(&InstanceJson { evidence_ms: None, ..json::instance_json(&api.http, one) });
+    api.instance_texts.values(service, instances.iter().copied(), |_| 0, without_age)
+}
+
 fn service_text(
     api: &V2Api,
     service: &Service,
@@ -227,8 +234,7 @@ fn service_text(
     failover: Option<Arc<str>>,
 ) -> Vec<u8> {
     const AGE_BYTES: usize = 24;
-    let without_age = |one| json_text(&InstanceJson { evidence_ms: None, ..json::instance_json(&api.http, one) });
-    let texts = api.instance_texts.values(service, instances.iter().copied(), |_| 0, without_age);
+    let texts = texts_without_age(api, service, instances);
     let (stale, kept) = (api.http.why_outdated().is_some(), json::keep_reason(service));
     let frame = versioned_text(&ServiceJson {
         stale,
@@ -315,49 +321,10 @@ fn hash_without(hasher: &mut Xxh3, object: &impl Serialize, left_out: &[&str]) {
     hasher.write_u8(0);
 }
 
-/// How long a response with the whole view serves further requests while nothing changes. Ages in it are then off by up
-/// to this time.
-const VIEW_SHARED_FOR: Duration = Duration::from_millis(100);
-
-/// The last response with the whole view, and the publication from which it was made.
-#[derive(Debug)]
-pub(super) struct SharedView {
-    made_at: Instant,
-    published: u64,
-    decisions: u64,
-    stale: bool,
-    /// The machine for which it was made; `None` if no instance is on loopback, so that it serves all.
-    caller: Option<CallerMachine>,
-    body: Bytes,
-}
-
-impl SharedView {
-    fn of(http: &HttpState) -> Self {
-        let (published, decisions) = (http.reader.published(), http.services.decisions());
-        let stale = http.why_outdated().is_some();
-        let caller = http.reader.services().iter().any(|service| service.has_loopback()).then(caller);
-        Self {
-            made_at: Instant::now(),
-            published,
-            decisions,
-            stale,
-            caller,
-            body: view_text(http, stale, decisions).into(),
-        }
-    }
-
-    fn is_current(&self, http: &HttpState) -> bool {
-        self.made_at.elapsed() < VIEW_SHARED_FOR
-            && self.stale == http.why_outdated().is_some()
-            && self.caller.is_none_or(|made_for| made_for == caller())
-            && self.published == http.reader.published()
-            && self.decisions == http.services.decisions()
-    }
-}
-
 /// Writes one instance after the other, so that the decoded ones and their text are not in memory together.
-fn view_text(http: &HttpState, stale: bool, decisions: u64) -> Vec<u8> {
+fn view_text(http: &HttpState) -> Vec<u8> {
     const INSTANCES: &str = "\"instances\":[";
+    let (stale, decisions) = (http.why_outdated().is_some(), http.services.decisions());
     let (decisions, members, unknown) = (format!("{decisions:016x}"), shown_members(http), "?".repeat(16));
     let empty = ViewJson { stale, fingerprint: unknown.clone(), decisions, members, instances: Vec::new() };
     let frame = String::from_utf8(versioned_text(&empty)).expect("JSON is UTF-8");
@@ -373,25 +340,8 @@ fn view_text(http: &HttpState, stale: bool, decisions: u64) -> Vec<u8> {
     text
 }
 
-pub(super) async fn view(State(api): State<V2Api>) -> Response {
-    // Concurrent requests wait here for one response, without blocking a thread. If each request made its own response,
-    // hundreds of concurrent readers would delay all other requests by seconds.
-    let mut shared = api.shared_view.lock().await;
-    let view = match shared.take().filter(|view| view.is_current(&api.http)) {
-        Some(view) => view,
-        None => {
-            tokio::spawn(drop_when_outdated(Arc::clone(&api.shared_view)));
-            SharedView::of(&api.http)
-        }
-    };
-    with_type(StatusCode::OK, "application/json", shared.insert(view).body.clone())
-}
-
-/// The text is larger than all records together.
-async fn drop_when_outdated(shared: Arc<Mutex<Option<SharedView>>>) {
-    drop(shared.lock().await);
-    tokio::time::sleep(VIEW_SHARED_FOR).await;
-    shared.lock().await.take_if(|view| view.made_at.elapsed() >= VIEW_SHARED_FOR);
+pub(super) async fn view(State(http): State<Arc<HttpState>>) -> Response {
+    with_type(StatusCode::OK, "application/json", view_text(&http))
 }
 
 pub(super) async fn agreement(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {

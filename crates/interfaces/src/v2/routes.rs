@@ -151,6 +151,16 @@ fn reads() -> Vec<Operation> {
             .with(&[SERVICE, NAMESPACE, GROUP, DC, FAILOVER, HEALTHY, INSTANCE_TAG, FILTER, INDEX, WAIT])
             .answers::<ServiceJson>()
             .fails(&[404, 431, 500]),
+        Operation::new(Method::GET, "/v2/services/{service}/changes", super::service_changes::changes)
+            .about("service_changes", "The instances of a service, and then each change, as server-sent events.")
+            .details(
+                "The event `listed` has an `instance` that is new or has changed, and `removed` one that is gone. \
+                 `complete` follows the instances that were there at first. The service need not exist. A slow client \
+                 misses states in between, but never the last one.",
+            )
+            .with(&[SERVICE, NAMESPACE, GROUP, DC, FAILOVER, HEALTHY, INSTANCE_TAG, FILTER])
+            .answers_raw(200, &["text/event-stream"], "A stream. A comment every 15 s keeps the connection open.")
+            .fails(&[431, 500]),
         Operation::new(Method::GET, "/v2/services/{service}/owner", key_owner::owner)
             .about("owner", "The instance that owns a key.")
             .details(

@@ -27,7 +27,7 @@ use tidings_agent_runtime::checks::{
 };
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_agent_runtime::http::query::QueryString;
-use tidings_agent_runtime::http::request_json::RequestJson;
+use tidings_agent_runtime::http::request_json::{BATCH_BYTES_MAX, RequestJson};
 use tidings_agent_runtime::services::owner::InstanceChange;
 use tidings_agent_runtime::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
 use tidings_core::identity::IdentityRight;
@@ -193,7 +193,7 @@ async fn register(http: &HttpState, definition: ServiceDefinition) -> Result<Res
 
 pub(super) async fn register_instance(
     State(http): State<Arc<HttpState>>,
-    RequestJson(said): RequestJson,
+    RequestJson(said): RequestJson<BATCH_BYTES_MAX>,
 ) -> Result<Response, ErrorResponse> {
     match said {
         Value::Array(entries) => register_all(&http, entries).await,

@@ -20,6 +20,7 @@ use super::running::LocalServicesInner;
 use crate::checks::{self, AliasCheck, Check, CheckKind, CheckOutcome, KnownListeners, Level, NotRun};
 use tidings::internal::Panics;
 use tidings::registry::{EventStream, Registry};
+use tidings_core::effect::{Event, Report};
 use tidings_core::membership::MemberState;
 use tidings_core::records::{InstanceStatus, Key};
 use tidings_core::view::scope::LookupScope;
@@ -179,16 +180,33 @@ async fn follow_alias(reporter: CheckReporter, alias: AliasCheck) {
             }
         }
         let is_over = match &mut events {
-            Some(events) => events.next_report().await.is_none(),
+            Some(events) => until_concerned(events, &alias).await.is_none(),
             None => changes.changed().await.is_err(),
         };
         if is_over {
             return;
         }
-        // Most events are about other members, so events of a short time are handled with one evaluation.
+        // The events of a short time are handled with one evaluation.
         tokio::time::sleep(ALIAS_EVALUATION_DELAY).await;
         if let Some(shared) = reporter.shared.upgrade().filter(|_| events.is_some()) {
             events = Some(shared.registry.events());
+        }
+    }
+}
+
+/// Waits for an event that may change the level of an alias; `None` if the member has stopped.
+async fn until_concerned(events: &mut EventStream, alias: &AliasCheck) -> Option<()> {
+    loop {
+        match events.next_report().await? {
+            Ok(
+                Report::Up { instance, .. }
+                | Report::Changed { instance, .. }
+                | Report::Down { instance, .. }
+                | Report::HandOver { instance, .. },
+            ) if alias.instance.as_deref() != Some(instance.id().as_str()) => {}
+            Ok(Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)))
+                if alias.member.as_deref() != Some(&member.name) => {}
+            _ => return Some(()),
         }
     }
 }
