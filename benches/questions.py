@@ -6,8 +6,8 @@
 
 The instances are in services of 50, and then all in one. The measured agent has a tenth as many of its own, in the same
 shape. A row has the CPU time of the agent and the command, the growth of their memory, and the size of the answer. A
-command, route or operation without a row is an error. Needs Linux, ip (iproute2), and the right to make a network
-namespace, in which everything runs.
+command, route or operation without a row is an error. Needs Linux, ip (iproute2), GNU time, and the right to make a
+network namespace, in which everything runs.
 """
 
 import argparse
@@ -106,21 +106,23 @@ class Measured:
             raise Failed(f"{response.status} {answer[:150]!r}")
         return len(answer)
 
-    def start(self, words: list[str], stdout: int, stdin: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
+    def start(self, before: list[str], words: list[str], stdout: int, stdin: int) -> subprocess.Popen[bytes]:
         address = f"{self.at.ip}:{HTTP_PORT}"
-        command = [self.program, *(word.replace("AGENT", address) for word in words)]
+        command = [*before, self.program, *(word.replace("AGENT", address) for word in words)]
         variables = os.environ | {"TIDINGS_HTTP_ADDR": address}
         return subprocess.Popen(command, stdin=stdin, stdout=stdout, stderr=subprocess.STDOUT, env=variables)
 
     def command(self, line: Line) -> int:
-        with self.start(line.words, subprocess.PIPE) as process:
+        # A child of this process would inherit its peak of memory.
+        measuring = ["time", "--quiet", "--format=%M", "--output=peak"]
+        with self.start(measuring, line.words, subprocess.PIPE, subprocess.DEVNULL) as process:
             assert process.stdout is not None
             printed = process.stdout.read()
             _, status, usage = os.wait4(process.pid, 0)
             process.returncode = os.waitstatus_to_exitcode(status)
         if process.returncode != (line.expected or 0):
             raise OSError(f"exit code {process.returncode}: {printed[-3_000:].decode()}")
-        self.command_s, self.command_bytes = usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024
+        self.command_s, self.command_bytes = usage.ru_utime + usage.ru_stime, int(Path("peak").read_text()) * 1024
         return len(printed)
 
     def waiting_command(self, words: str) -> Rows:
@@ -143,7 +145,7 @@ class Measured:
 
         screen, terminal = pty.openpty()
         threading.Thread(target=read_screen, daemon=True).start()
-        with self.start(words.split(), terminal, terminal) as process:
+        with self.start([], words.split(), terminal, terminal) as process:
             os.close(terminal)
             wait_until("it has started", lambda: is_settled() and is_settled())
             yield f"tidings {words}", change

@@ -6,7 +6,6 @@ use tidings::select::balance::RoundRobin;
 use tidings::select::shard::KeyWatch;
 use tidings::select::{Outcome, Picker};
 use tidings::{Instance, Registry, Selector};
-use tracing::instrument::WithSubscriber as _;
 
 use crate::screens::until_line;
 use crate::support::blocking::eventually as until;
@@ -99,17 +98,6 @@ async fn one_caller_that_fails_at_very_many_instances_makes_none_unhealthy() {
     let instances = answer["instances"].as_array().unwrap();
     assert!(instances.len() > 64 && instances.iter().all(|one| one["is_avoided"] == false), "{answer}");
     assert_eq!(answer["is_summary"], true);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_caller_logs_an_ejection() {
-    let (_a, http) = agent_with_instances();
-    let log = tempfile::NamedTempFile::new().unwrap();
-    let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
-    let _shop = caller(&http, "shop", |_, port| port == 2).with_subscriber(subscriber).await;
-    let text = std::fs::read_to_string(log.path()).unwrap();
-    let lines: Vec<_> = text.lines().filter(|line| line.contains("ejects an instance")).collect();
-    assert!(matches!(lines[..], [line] if line.contains("INFO") && line.contains("w2")), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

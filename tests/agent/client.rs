@@ -546,6 +546,7 @@ fn explain_rtt_and_stats_print_readable_text() {
         ("GET /v2/history", 200, json!({ "now_ms": 1, "complete_since_ms": 0, "events": [], "outages": [] })),
         ("GET /v2/sources", 200, sources),
         ("GET /v2/instances", 200, json!({ "stale": false, "instances": [web] })),
+        ("GET /v2/instances", 200, json!({ "stale": false, "instances": [] })),
         ("GET /v2/members/b/instances/w%2F1/explain", 200, of_web),
         ("GET /v2/members", 200, members(&[member("beta", "reachable")])),
         ("GET /v2/rtt", 200, rtts),
@@ -555,7 +556,8 @@ fn explain_rtt_and_stats_print_readable_text() {
             json!({ "schema_version": 1, "stats": { "asks": 2, "lost": 0 }, "http": { "http_open": 1 } }),
         ),
     ]);
-    assert!(agent.shows(&["explain", "web"]).ends_with("gets no calls\nNote: b is gone\n"));
+    let text = agent.shows(&["explain", "web"]);
+    assert!(text.contains("gets no calls\nNote: b is gone\nCallers: they could not be asked: "), "{text}");
     let text = agent.shows(&["explain", "b"]);
     assert!(text.starts_with("b at 127.0.0.1:7900 is unreachable\nWhy: c got no answer\nAs c saw it:\n"), "{text}");
     assert!(text.ends_with("    2.0 s ago  did not answer\n"), "{text}");

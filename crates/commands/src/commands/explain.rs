@@ -184,8 +184,9 @@ async fn explain_regions(api: &AgentClient, screen: &Screen<'_>, name: &str) -> 
 
 /// Explains the instances with this id, or of this service. Returns whether there are any.
 async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
-    let InstancesJson { instances: mut found, .. } = api.read("/v2/instances?namespace=*").await?;
-    found.retain(|one| one.record.id.as_str() == name || *one.record.service == *name);
+    let filter = percent_encoded(&format!("id == {0} or service == {0}", json!(name)));
+    let InstancesJson { instances: mut found, .. } =
+        api.read(&format!("/v2/instances?namespace=*&filter={filter}")).await?;
     let Some(first) = found.first() else { return Ok(false) };
     let (callers, unheard) = match callers_of(api, Some(&first.record.service)).await {
         Ok(callers) => {
@@ -222,7 +223,7 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
             answer.json["callers"] = json!(called);
         }
         let calls = match called(one) {
-            Some(called) if called.is_avoided => "is not healthy: it is listed as healthy, but its callers avoid it",
+            Some(called) if called.is_avoided => "is not healthy: its callers avoid it, although its status is good",
             _ => InstanceCalls::of_json(&answer.instance).words(),
         };
         let namespace =

@@ -133,6 +133,8 @@ async fn ask(api: AgentClient, known_index: Option<u64>) -> Result<AgentAnswers,
         tokio::join!(api.read("/v2/agent"), api.read("/v2/members"), api.get_newer(EVERY_SERVICE, None));
     let (agent, members, (index, mut services)) = (agent?, members?, services?);
     add_gone_rows(&mut services);
+    // The index does not cover a saved view.
+    let index = index.filter(|_| !services.stale);
     let instances = match index.is_some() && index == known_index {
         true => Vec::new(),
         false => api.read::<InstancesJson>("/v2/instances?namespace=*").await?.instances,
@@ -274,6 +276,7 @@ impl TopScreen {
         let line = format!("cluster {} | {} at {}", agent.cluster, agent.member.member, agent.member.addr);
         let mut line = Line::from(printable(&line)).bold();
         for (is, word) in [
+            (self.error.is_some(), " | OUT OF DATE: the agent does not answer".to_owned()),
             (agent.status != "ready", format!(" | {}", agent.status)),
             (agent.draining, " | draining".to_owned()),
             (agent.insecure, " | INSECURE: no key needed".to_owned()),
@@ -508,7 +511,8 @@ mod tests {
         assert_eq!((board.list, board.places[1].selected(), board.is_paused), (1, Some(0), true));
         assert!(drawn(&mut board, 80, 20).contains("paused"));
         board.error = Some("no agent answers".to_owned());
-        assert!(drawn(&mut board, 80, 20).contains("no agent answers"));
+        let text = drawn(&mut board, 80, 20);
+        assert!(text.contains("no agent answers") && text.contains("OUT OF DATE"), "{text}");
         assert!(!board.handle_key(&key(KeyCode::Char('q'))));
     }
 }

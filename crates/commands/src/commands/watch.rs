@@ -99,7 +99,9 @@ impl ServiceWatch<'_> {
 
     async fn remove(&mut self, place: &Place) -> Result<bool, CliFailure> {
         let Some(instance) = self.known.remove(place) else { return Ok(true) };
-        self.print(WatchedChange { event: "removed", instance: &parse(&instance), before: None }).await
+        let mut instance = parse(&instance);
+        instance["gets_calls"] = false.into();
+        self.print(WatchedChange { event: "removed", instance: &instance, before: None }).await
     }
 
     /// Returns whether the output is still read.

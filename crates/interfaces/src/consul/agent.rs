@@ -209,7 +209,7 @@ pub(super) async fn service(
         let name = nearest_name(&entry.service.service).into_owned();
         // The change index is read before the hash is compared. So a change in between ends the wait below at once.
         let subject = WatchedSubject::Service(&name).within(api.http.reader.scope());
-        let index = api.indexes.current(subject);
+        let index = if asked.is_some() { api.indexes.current(subject) } else { 0 };
         let text = serde_json::to_vec(&entry.service).expect("keys are text");
         let hash = format!("{:016x}", xxh3_64(&text));
         let left = deadline.saturating_duration_since(tokio::time::Instant::now());
@@ -261,6 +261,14 @@ struct AggregatedHealth<'a> {
     entries: Vec<ServiceEntry<'a>>,
 }
 
+#[derive(Serialize)]
+#[serde(rename_all = "PascalCase")]
+struct InstanceHealth<'a> {
+    aggregated_status: &'static str,
+    service: ConsulService<'a>,
+    checks: Vec<ConsulCheck<'a>>,
+}
+
 impl<'a> AggregatedHealth<'a> {
     fn of(entries: Vec<ServiceEntry<'a>>) -> Self {
         let checks = || entries.iter().flat_map(|entry| &entry.checks);
@@ -288,8 +296,8 @@ impl<'a> AggregatedHealth<'a> {
             return with_type(code, JSON, query.json(&json!({ "AggregatedStatus": "critical" })));
         }
         let one = |entry: ServiceEntry<'a>| {
-            let status = AggregatedHealth::of(vec![entry.clone()]).status;
-            json!({ "AggregatedStatus": status, "Service": entry.service, "Checks": entry.checks })
+            let aggregated_status = AggregatedHealth::of(vec![entry.clone()]).status;
+            InstanceHealth { aggregated_status, service: entry.service, checks: entry.checks }
         };
         let mut all = self.entries.into_iter().map(one);
         let body = match is_one {

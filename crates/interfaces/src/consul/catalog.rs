@@ -112,18 +112,17 @@ pub(super) fn on_node<'a>(
     (services, members): (&'a [Arc<Service>], &'a Members),
     scope: &LookupScope,
     asked: &str,
-) -> Option<(ConsulNode<'a>, Vec<ServiceEntry<'a>>)> {
+) -> Option<(ConsulNode<'a>, impl Iterator<Item = ServiceEntry<'a>> + use<'a>)> {
     let is_exact = members.iter().any(|member| *member.name == *asked);
     let is_it = |node: &ConsulNode<'_>| match is_exact {
         true => node.node == asked,
         false => node.node.eq_ignore_ascii_case(asked) || node.id.eq_ignore_ascii_case(asked),
     };
-    let all = services.iter().flat_map(listed).map(|offered| (offered, shapes.entry(offered)));
-    let on: Vec<_> = all.filter(|(_, entry)| is_it(&entry.node)).collect();
+    let mut on: Vec<_> = services.iter().flat_map(listed).filter(|one| is_it(&shapes.node_of(one.one))).collect();
     let node = members.iter().map(|member| shapes.member(member)).find(is_it);
-    let node = node.or_else(|| on.first().map(|(_, entry)| entry.node.clone()))?;
-    let meant = on.into_iter().filter(|(offered, _)| scope.takes_instance(&offered.instance));
-    Some((node, meant.map(|(_, entry)| entry).collect()))
+    let node = node.or_else(|| Some(shapes.node_of(on.first()?.one)))?;
+    on.retain(|offered| scope.takes_instance(&offered.instance));
+    Some((node, on.into_iter().map(|offered| shapes.entry(offered))))
 }
 
 pub(super) async fn node(
@@ -143,7 +142,7 @@ pub(super) async fn node(
     let Some((node, on)) = on_node(&api.shapes, (&services, &members), &query.scope, &name) else {
         return Ok(query.answer(index, &Value::Null));
     };
-    let on = on.into_iter().map(|entry| entry.service).filter(|service| filter.matches(service));
+    let on = on.map(|entry| entry.service).filter(|service| filter.matches(service));
     let services = on.map(|service| (service.id.to_string(), service)).collect();
     Ok(query.answer(index, &Answer { node, services }))
 }
@@ -162,11 +161,9 @@ pub(super) async fn node_services(
     let filter = query.filter(&INSTANCES)?;
     let index = api.wait_for_change(WatchedSubject::All, &query).await?;
     let (services, members) = (services_on(&api.shapes, &name), api.http.reader.members());
-    let (node, on) = match on_node(&api.shapes, (&services, &members), &query.scope, &name) {
-        Some((node, on)) => (Some(node), on),
-        None => (None, Vec::new()),
-    };
-    let services = on.into_iter().map(|entry| entry.service).filter(|service| filter.matches(service)).collect();
+    let (node, on) = on_node(&api.shapes, (&services, &members), &query.scope, &name).unzip();
+    let on = on.into_iter().flatten().map(|entry| entry.service);
+    let services = on.filter(|service| filter.matches(service)).collect();
     Ok(query.answer(index, &Answer { node, services }))
 }
 

@@ -149,13 +149,16 @@ impl ConsulShapes {
     }
 
     /// All instances of a service, with their nodes and checks.
-    pub(super) fn entries<'a>(&'a self, service: &'a Arc<Service>) -> Vec<ServiceEntry<'a>> {
-        listed(service).map(|offered| self.entry(offered)).collect()
+    pub(super) fn entries<'a>(&'a self, service: &'a Arc<Service>) -> impl Iterator<Item = ServiceEntry<'a>> {
+        listed(service).map(|offered| self.entry(offered))
     }
 
     /// Like [`entries`](Self::entries), for clients that choose an instance to call.
-    pub(super) fn entries_for_callers<'a>(&'a self, service: &'a Arc<Service>) -> Vec<ServiceEntry<'a>> {
-        listed(service).map(|listed| self.entry_for_callers(listed, service.kept())).collect()
+    pub(super) fn entries_for_callers<'a>(
+        &'a self,
+        service: &'a Arc<Service>,
+    ) -> impl Iterator<Item = ServiceEntry<'a>> {
+        listed(service).map(|listed| self.entry_for_callers(listed, service.kept()))
     }
 
     /// Callers skip an instance with a critical check, so the checks of a kept one pass. Other lists show its failures,
@@ -183,15 +186,19 @@ impl ConsulShapes {
         move |listed| if listed.member.peer.id == own { self.services.local_state_hash(&listed.instance.id) } else { 0 }
     }
 
+    pub(super) fn node_of<'a>(&'a self, offered: &'a ServiceInstance) -> ConsulNode<'a> {
+        match (&offered.instance.origin, ExternalNode::of(&offered.instance)) {
+            (Some(origin), _) => self.imported(origin, offered),
+            (None, Some(external)) => self.external(&external, offered, &ConsulOriginal::of(&offered.instance)),
+            (None, None) => self.member(&offered.member),
+        }
+    }
+
     pub(super) fn entry<'a>(&'a self, listed: ListedInstance<'a>) -> ServiceEntry<'a> {
         let offered = listed.one;
         let external = ExternalNode::of(&offered.instance);
         let original = ConsulOriginal::of(&offered.instance);
-        let node = match (&offered.instance.origin, &external) {
-            (Some(origin), _) => self.imported(origin, offered),
-            (None, Some(external)) => self.external(external, offered, &original),
-            (None, None) => self.member(&offered.member),
-        };
+        let node = self.node_of(offered);
         let local =
             if offered.member.peer.id == self.own_id() { self.services.instance(&offered.instance.id) } else { None };
         let service = service_of(&offered.instance, external.as_ref(), original);
@@ -321,7 +328,7 @@ impl ConsulShapes {
             offered.instance.meta.contains_key(EXTERNAL_NODE) || offered.instance.origin.is_some()
         };
         let all = services.iter().flat_map(listed).filter(is_external);
-        let nodes = all.map(|offered| self.entry(offered).node);
+        let nodes = all.map(|offered| self.node_of(offered.one));
         let by_name: BTreeMap<_, _> = nodes.map(|node| (node.node.clone(), node)).collect_tree();
         by_name.into_values().collect()
     }

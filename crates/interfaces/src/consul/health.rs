@@ -12,8 +12,10 @@ use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ServiceEntry};
 use tidings_agent_runtime::catalog::caller::{all_for_caller, for_caller};
 use tidings_agent_runtime::catalog::index::WatchedSubject;
+use tidings_agent_runtime::catalog::listing::{ListedInstance, listed};
 use tidings_agent_runtime::formats::consul_original::nearest_name;
 use tidings_agent_runtime::http::error_response::ErrorResponse;
+use tidings_core::records::InstanceStatus;
 
 /// Kind of a cached response: all instances of a service. The next constant is the kind with passing instances only.
 const ALL: u8 = 0;
@@ -79,7 +81,7 @@ pub(super) async fn node(
         if let Some(member) = members.iter().find(|member| uuid(member.peer.id) == node.id) {
             checks = api.shapes.member_checks(&node, member);
         }
-        checks.extend(on.into_iter().flat_map(ServiceEntry::into_lone_checks));
+        checks.extend(on.flat_map(ServiceEntry::into_lone_checks));
     }
     checks.retain(|check| filter.matches(check));
     Ok(query.answer(index, &checks))
@@ -122,8 +124,15 @@ impl Serialize for ChecksInState<'_> {
                 api.shapes.member_checks(&node, member).into_iter().try_for_each(&mut write)?;
             }
         }
+        // Only this agent's own instances can have a failing check while they pass.
+        let (wants_passing, own) = (matches!(state, "any" | "passing"), api.shapes.own_id());
+        let may_be_wanted = |one: &ListedInstance<'_>| {
+            let passes = one.gets_calls && one.instance.status == InstanceStatus::Passing;
+            wants_passing || !passes || one.member.peer.id == own
+        };
         for service in api.http.within(&query.scope).services().into_iter().map(for_caller) {
-            let entries = api.shapes.entries(&service).into_iter().filter(|entry| query.meets_node_meta(&entry.node));
+            let entries = listed(&service).filter(may_be_wanted).map(|one| api.shapes.entry(one));
+            let entries = entries.filter(|entry| query.meets_node_meta(&entry.node));
             entries.flat_map(ServiceEntry::into_lone_checks).try_for_each(&mut write)?;
         }
         list.end()

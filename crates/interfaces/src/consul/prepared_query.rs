@@ -2,15 +2,28 @@
 
 use axum::extract::{Path, State};
 use axum::response::Response;
-use serde_json::json;
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::ConsulApi;
 use super::query::ConsulQuery;
+use super::shape::ServiceEntry;
 use tidings_agent_runtime::catalog::listing::listed;
 use tidings_agent_runtime::catalog::regions::region_of;
 use tidings_agent_runtime::formats::consul_original::nearest_name;
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_core::view::scope::LookupRegion;
+
+#[derive(Serialize)]
+#[serde(rename_all = "PascalCase")]
+struct QueryResult<'a> {
+    service: &'a str,
+    nodes: Vec<ServiceEntry<'a>>,
+    #[serde(rename = "DNS")]
+    dns: Value,
+    datacenter: &'a str,
+    failovers: usize,
+}
 
 pub(super) async fn execute(
     State(api): State<ConsulApi>,
@@ -41,7 +54,5 @@ pub(super) async fn execute(
     let failovers = place.filter(|_| *query.scope.lookup_region() == LookupRegion::Failover).map_or(0, |at| at + 1);
     let datacenter = region.unwrap_or(&api.http.datacenter);
     let dns = json!({ "TTL": "" });
-    let answer =
-        json!({ "Service": name, "Nodes": nodes, "DNS": dns, "Datacenter": datacenter, "Failovers": failovers });
-    Ok(query.answer(index, &answer))
+    Ok(query.answer(index, &QueryResult { service: &name, nodes, dns, datacenter, failovers }))
 }

@@ -44,9 +44,14 @@ pub(super) fn listed(services: &[Arc<Service>]) -> impl Iterator<Item = ServiceI
 }
 
 /// The instances that a request by id finds. Weight 0 keeps an instance out of the lists only.
-pub(super) fn found_by_id(services: &[Arc<Service>]) -> impl Iterator<Item = ServiceInstance> {
-    let copies = services.iter().flat_map(|service| shown_if(service, |_| true).into_values());
-    copies.map(|shown| shown.one)
+pub(super) fn found_by_id(services: &[Arc<Service>], id: &str) -> impl Iterator<Item = ServiceInstance> {
+    let copies = services.iter().flat_map(|service| unpack(service, |one| may_have_id(one, id)));
+    by_key(copies.filter(|copy| is_shown(&copy.listed()))).into_values().map(|shown| shown.one)
+}
+
+/// Unless a client of Eureka has chosen the id, it ends in the id that the instance has here.
+pub(super) fn may_have_id(one: &PackedEntry, id: &str) -> bool {
+    id.ends_with(one.instance.id().as_str()) || one.instance.has_meta(DETAILS)
 }
 
 struct EurekaCopy<'a> {
@@ -55,11 +60,10 @@ struct EurekaCopy<'a> {
 }
 
 fn shown(service: &Arc<Service>) -> BTreeMap<ListingKey, EurekaCopy<'_>> {
-    shown_if(service, |copy| !copy.is_outweighed)
+    by_key(unpack(service, |_| true).into_iter().filter(|copy| is_shown(&copy.listed()) && !copy.is_outweighed))
 }
 
-fn shown_if(service: &Arc<Service>, is_wanted: fn(&UnpackedCopy<'_>) -> bool) -> BTreeMap<ListingKey, EurekaCopy<'_>> {
-    let copies = unpack(service, |_| true).into_iter().filter(|copy| is_shown(&copy.listed()) && is_wanted(copy));
+fn by_key<'a>(copies: impl Iterator<Item = UnpackedCopy<'a>>) -> BTreeMap<ListingKey, EurekaCopy<'a>> {
     let shown = copies.map(|copy| EurekaCopy { one: copy.listed().one.clone(), packed: copy.packed });
     shown.map(|shown| (key(&shown.one), shown)).collect_tree()
 }

@@ -19,8 +19,7 @@ use axum::response::Response;
 use axum::routing::{MethodRouter, get, put};
 use serde::Deserialize;
 
-use self::listing::{EurekaListing, found_by_id, has_vip, listed};
-use self::registration::DETAILS;
+use self::listing::{EurekaListing, found_by_id, has_vip, listed, may_have_id};
 pub use self::registration::parse_registration;
 use self::shape::{EurekaApplications, EurekaInstance};
 use super::state::HttpState;
@@ -35,7 +34,7 @@ use tidings_agent_runtime::http::error_response::{ErrorResponse, with_type};
 use tidings_agent_runtime::http::query::QueryString;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
-use tidings_core::view::{PackedEntry, Service, ServiceInstance};
+use tidings_core::view::{Service, ServiceInstance};
 
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let routes = || {
@@ -278,10 +277,8 @@ async fn instance_alone(
     Path(named): Path<EurekaPath>,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    // Unless a client of Eureka has chosen the id, it ends in the id that the instance has here.
-    let may_have_id =
-        |one: &PackedEntry| named.id.ends_with(one.instance.id().as_str()) || one.instance.has_meta(DETAILS);
-    instance_response(&api.http, &all_for_caller(services_with(&api.http.reader, may_have_id)), &named.id, &headers)
+    let services = all_for_caller(services_with(&api.http.reader, |one| may_have_id(one, &named.id)));
+    instance_response(&api.http, &services, &named.id, &headers)
 }
 
 /// Returns the instance with this id, if it belongs to one of the services.
@@ -292,7 +289,7 @@ fn instance_response(
     headers: &HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     http.require_current()?;
-    let one = found_by_id(among).find(|one| shape::instances(http, [one]).iter().any(|info| info.details.id == id));
+    let one = found_by_id(among, id).find(|one| shape::instances(http, [one]).iter().any(|info| info.details.id == id));
     let found = shape::instances(http, &one).pop();
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("no instance {id:?} is known here")))?;
     Ok(EurekaResponse::Instance(found).to_response(EurekaFormat::of(headers)))

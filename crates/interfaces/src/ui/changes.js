@@ -33,6 +33,7 @@ export async function keepStream() {
   const isNew = !held;
   if (isNew) await openStream();
   tabs.postMessage('held');
+  if (isNew) tabs.postMessage('changed');
   return isNew;
 }
 

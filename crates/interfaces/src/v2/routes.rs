@@ -155,8 +155,8 @@ fn reads() -> Vec<Operation> {
             .about("service_changes", "The instances of a service, and then each change, as server-sent events.")
             .details(
                 "The event `listed` has an `instance` that is new or has changed, and `removed` one that is gone. \
-                 `complete` follows the instances that were there at first. The service need not exist. A slow client \
-                 misses states in between, but never the last one.",
+                 `complete` follows the instances that were there at first, once the agent can tell. The service need \
+                 not exist. A slow client misses states in between, but never the last one.",
             )
             .with(&[SERVICE, NAMESPACE, GROUP, DC, FAILOVER, HEALTHY, INSTANCE_TAG, FILTER])
             .answers_raw(200, &["text/event-stream"], "A stream. A comment every 15 s keeps the connection open.")

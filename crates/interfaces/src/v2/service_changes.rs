@@ -35,9 +35,9 @@ pub(super) async fn changes(
     api.http.note_discovery(WatchedSubject::Service(&name));
     let subscription = api.http.changes.subscribe([Topic::Service(name.as_str().into())].into());
     let (caller, unsent) = (caller(), VecDeque::new());
-    let mut source = ServiceChanges { api, name, query, caller, subscription, known: Vec::new(), unsent };
+    let mut source =
+        ServiceChanges { api, name, query, caller, subscription, known: Vec::new(), unsent, is_complete: false };
     source.catch_up();
-    source.unsent.push_back(("complete", Arc::from(*b"null")));
     Ok(place.respond(source))
 }
 
@@ -49,12 +49,17 @@ struct ServiceChanges {
     subscription: Subscription,
     known: Vec<ListedText>,
     unsent: VecDeque<Change>,
+    is_complete: bool,
 }
 
 impl ServiceChanges {
     fn catch_up(&mut self) {
+        let can_tell = !self.api.http.knows_nothing();
         let now = self.listing();
         self.unsent = differences(&self.known, &now);
+        if can_tell && !std::mem::replace(&mut self.is_complete, true) {
+            self.unsent.push_back(("complete", Arc::from(*b"null")));
+        }
         self.known = now;
     }
 

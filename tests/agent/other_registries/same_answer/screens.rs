@@ -22,10 +22,10 @@ const HOST: &str = "10.0.0.1:";
 /// Gives the view on its input to the scripts of the web page, and prints what the page says of each instance.
 const ASK_THE_PAGE: &str = "
 import { readFileSync } from 'node:fs';
-import { callWords, facts } from './facts.js';
+import { callsOf, facts } from './facts.js';
 import { addressOf, idOf, takeView } from './known.js';
 takeView(JSON.parse(readFileSync('view.json', 'utf8')));
-for (const one of facts().instances) console.log(`${idOf(one)} at ${addressOf(one)} ${callWords(one)}`);
+for (const one of facts().instances) console.log(`${idOf(one)} at ${addressOf(one)} ${callsOf(one).words}`);
 ";
 
 /// What all screens of an agent show at one moment.

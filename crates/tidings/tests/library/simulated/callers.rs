@@ -11,8 +11,8 @@ use tokio::time::sleep;
 
 use super::{idle, ms, secs};
 
-/// Runs a caller of a service with this many instances.
-fn with_instances(count: u16, history: impl AsyncFnOnce(Registry) + 'static) {
+/// Runs a caller of a service with this many instances, and returns its log.
+fn with_instances(count: u16, history: impl AsyncFnOnce(Registry) + 'static) -> String {
     let mut simulation = Simulation::new(1);
     simulation.host("shop", idle);
     simulation.settle();
@@ -23,6 +23,7 @@ fn with_instances(count: u16, history: impl AsyncFnOnce(Registry) + 'static) {
         }
         history(member).await;
     });
+    simulation.log()
 }
 
 /// What `doctor` is told.
@@ -67,6 +68,16 @@ fn calls_that_all_fail_for_one_key_are_told() {
         let rows = troubled(&member).await;
         assert_eq!((rows[0].failed, rows[0].is_ejected), (50, false));
     });
+}
+
+#[test]
+fn a_caller_logs_only_the_first_of_many_ejections() {
+    let log = with_instances(30, async |member| {
+        let client = member.service("web");
+        (0..100).for_each(|_| client.pick().unwrap().finish(Outcome::Refused));
+    });
+    let lines: Vec<_> = log.lines().filter(|line| line.contains("ejects an instance for 30s")).collect();
+    assert!(lines.len() == 5 && lines.iter().all(|line| line.contains("INFO") && line.contains("web@shop")), "{log}");
 }
 
 #[test]
