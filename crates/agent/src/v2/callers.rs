@@ -49,7 +49,7 @@ pub struct CalledInstanceJson {
     pub callers: usize,
     /// How many of them have ejected it.
     pub ejected_by: usize,
-    /// The first ten of those.
+    /// The names of up to ten of those.
     pub ejected_at: Vec<Arc<str>>,
     /// Whether it is healthy in the registry, but at least half of its callers have ejected it.
     pub is_avoided: bool,

@@ -130,7 +130,8 @@ fn by_instance(
         json.ejected_by += usize::from(row.is_ejected);
         json.ejected_at.extend((row.is_ejected && json.ejected_by <= NAMED_CALLERS_MAX).then(|| Arc::clone(caller)));
     }
-    let judged = sums.into_values().map(|(sum, json)| {
+    let judged = sums.into_values().map(|(sum, mut json)| {
+        json.ejected_at.sort();
         let (count, is_healthy) = owners.count(&sum);
         let is_avoided = is_healthy && json.ejected_by * 2 >= json.callers && survey.has_all_calls_to(&sum);
         let is_troubled = json.ejected_by > 0 || CallRow { is_ejected: false, ..sum.clone() }.is_troubled();
