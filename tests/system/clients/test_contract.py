@@ -31,7 +31,7 @@ OPTIONS = [
     # These stop the agent, or never end.
     "--exclude-path /v2/leave --exclude-path /v2/drain --exclude-path /v2/events",
     "--exclude-operation-id subscribe --exclude-operation-id handle_queries --exclude-operation-id query",
-    "--exclude-operation-id register_connected",
+    "--exclude-operation-id register_connected --exclude-operation-id service_changes",
     # The document has some rules only in words, such as the syntax of a filter.
     "--checks all --exclude-checks positive_data_acceptance",
     # A request may ask the agent to wait for a minute.

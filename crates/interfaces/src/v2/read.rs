@@ -280,7 +280,8 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
 }
 
 /// The keys of a member that the fingerprint leaves out: they differ between agents, or not every release writes them.
-const UNHASHED_MEMBER_KEYS: &[&str] = &["evidence_ms", "is_self", "tags", "restarting", "ended", "identity"];
+const UNHASHED_MEMBER_KEYS: &[&str] =
+    &["evidence_ms", "is_self", "is_agent", "tags", "restarting", "ended", "identity"];
 
 /// The same for an instance.
 const UNHASHED_INSTANCE_KEYS: &[&str] =
