@@ -93,7 +93,7 @@ fn commands_outlive_a_restart_of_their_agent_and_fail_if_it_stays_away() {
         "events --reconnect-for 1s",
     ]
     .map(start);
-    eventually("all are connected", || get(&http, "/v2/stats")["http"]["http_streams_open"] == 4);
+    eventually("all are connected", || get(&http, "/v2/stats")["http"]["http_streams_open"] == 5);
     shown(&http, &["publish", "t", "before"]);
     for (command, part) in [(&subscribe, "before"), (&watch, ":81"), (&values, "load")] {
         wait_for_lines(command, &[part]);

@@ -14,7 +14,7 @@ fn the_fingerprint_of_a_view_hashes_its_rows_with_sorted_keys() {
     assert_eq!(view["instances"][0]["unhealthy_reason"], "maintenance");
     let hashed = [&view["members"][0], &view["instances"][0]].map(|row| {
         let mut fields = row.as_object().expect("an object").clone();
-        fields.retain(|key, _| !["gets_calls", "is_self", "tags"].contains(&key.as_str()));
+        fields.retain(|key, _| !["gets_calls", "is_agent", "is_self", "tags"].contains(&key.as_str()));
         format!("{}\0", Value::Object(fields))
     });
     assert_eq!(view["fingerprint"], format!("{:016x}", xxhash_rust::xxh3::xxh3_64(hashed.concat().as_bytes())));
