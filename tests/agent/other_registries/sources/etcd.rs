@@ -34,10 +34,11 @@ struct Store {
 impl Store {
     fn set(&mut self, key: &str, entry: Option<(String, i64)>) {
         let kind = if entry.is_some() { "PUT" } else { "DELETE" };
-        let event = json!({ "events": [{ "type": kind, "kv": kv(key, &entry.clone().unwrap_or_default()) }] });
+        let events = json!([{ "type": kind, "kv": kv(key, &entry.clone().unwrap_or_default()) }]);
         self.keys.remove(key);
         self.keys.extend(entry.map(|entry| (key.to_owned(), entry)));
         self.revision += 1;
+        let event = json!({ "header": { "revision": (self.revision + 1).to_string() }, "events": events });
         self.watches.retain(|watch| watch.send(event.clone()).is_ok());
         self.events.push(event);
     }

@@ -41,6 +41,7 @@ struct GatewayRange {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct GatewayWatch {
+    header: Option<GatewayHeader>,
     canceled: bool,
     cancel_reason: String,
     #[serde(deserialize_with = "number")]
@@ -115,6 +116,9 @@ async fn watch(
         if answer.canceled {
             let why = if answer.compact_revision > 0 { "its history is compacted" } else { &answer.cancel_reason };
             return Err(SourceError::new(format!("it has canceled the watch: {why}")));
+        }
+        if let Some(header) = &answer.header {
+            source.registry.mirror().advance(header.revision.cast_unsigned());
         }
         let mut rejections = Rejections::new();
         for GatewayEvent { kind, kv } in &answer.events {
