@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Who has called a service lately, and with what result. Each list has the worst first, and at most 200 rows.
+/// The recent callers of a service, and their results. Each list has the worst first, and at most 200 rows.
 #[derive(Clone, Default, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct CallersJson {
     /// The counts cover this time, or up to a minute less.

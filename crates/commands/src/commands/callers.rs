@@ -1,4 +1,4 @@
-//! `tidings callers`: who has called a service lately, and with what result.
+//! `tidings callers`: the recent callers of a service, and the results of their calls.
 
 use super::Common;
 use super::answer::Answer;
@@ -14,7 +14,7 @@ Examples:
   tidings callers orders
   tidings callers";
 
-/// Show who has called a service in the last five minutes, and with what result.
+/// Show the callers of a service in the last five minutes, and their results.
 ///
 /// The agent asks all members. Programs with the library report their calls to each instance, and agents report the
 /// lookups and the watchers of their clients. The worst rows come first.

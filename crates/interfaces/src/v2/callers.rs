@@ -1,4 +1,4 @@
-//! `/v2/callers`: who has called a service lately, and with what result.
+//! `/v2/callers`: the recent callers of a service, and the results of their calls.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

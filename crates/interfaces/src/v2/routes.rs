@@ -125,7 +125,7 @@ fn reads() -> Vec<Operation> {
             .with(&[AFTER, HISTORY_OF])
             .answers::<HistoryJson>(),
         Operation::new(Method::GET, "/v2/callers", super::callers::callers)
-            .about("callers", "Who has called a service in the last minutes, and with what result.")
+            .about("callers", "The recent callers of a service, and the results of their calls.")
             .details(
                 "The agent asks all members, which takes up to 3 s if some are silent. Status 403 if the policy does \
                  not give it the topic `tidings/callers`.",
