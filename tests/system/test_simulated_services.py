@@ -49,6 +49,7 @@ def test_200_seeds_repeat_their_histories_in_one_process_and_in_another():
     assert len(first) == 200 and first == second
 
 
+@pytest.mark.step("planted")
 def test_the_histories_find_the_planted_bugs(tmp_path):
     run("git", "clone", "--quiet", ROOT, tmp_path)
     patches = sorted((ROOT / "crates/tidings/tests/planted").glob("*.patch"))

@@ -45,8 +45,19 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     # By itself, pytest runs everything if no failure is among the chosen tests.
     failed = config.cache.get("cache/lastfailed", {}) if config.getoption("lf") else None
     kept = {item for item in items if step_of(item).name in chosen and (failed is None or item.nodeid in failed)}
+    if config.getoption("setuponly"):
+        kept = set({preparation(item): item for item in items if item in kept}.values())
     config.hook.pytest_deselected(items=[item for item in items if item not in kept])
     items[:] = sorted((item for item in items if item in kept), key=position)
+
+
+def preparation(item: pytest.Item) -> tuple[str, ...]:
+    """Equal for tests whose fixtures install and build the same."""
+    assert isinstance(item, pytest.Function)
+    parameters = item.callspec.params if hasattr(item, "callspec") else {}
+    definitions = item._fixtureinfo.name2fixturedefs
+    shared = [f"{name}={value}" for name, value in parameters.items() if definitions[name][-1].scope != "function"]
+    return str(item.path), step_of(item).name, *sorted(set(item.fixturenames) - set(parameters)), *shared
 
 
 def position(item: pytest.Item) -> tuple[bool, bool, int]:

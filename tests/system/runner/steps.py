@@ -105,7 +105,7 @@ SIMULATION = [
     Step("messaging", "a model checks messages in 2,000 seeds; 1,000 members are asked", 60),
     Step("agents", "10,000 random histories of clients at simulated agents", 120),
     Step("simulated-services", "the library keeps its promises in 500 simulated histories", 90),
-    Step("planted", "random trials find bugs that are planted in the core", 180),
+    Step("planted", "random trials find bugs that are planted in the core and the library", 180),
     Step("tune-holds", "the advice of tune holds for random questions", 90),
     Step("tune-safe", "the settings that tune does not check at each call pass the short scenarios", 60),
     Step("layers", "what each layer of failure detection finds", 60),
