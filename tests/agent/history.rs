@@ -23,6 +23,7 @@ fn the_history_has_weights_versions_and_times_of_day() {
     until_line(&http, &["get", "web", "-o", "wide"], &["h:1", "weight 0", "eu-1"]);
 
     let at_ms = get(&http, "/v2/history?service=web")["events"][0]["at_ms"].as_u64().unwrap();
+    assert!(shown(&http, &["history", "web"]).contains("tidings callers"));
     let in_zone = output(tidings_at(&http, &["history", "web"]).env("TZ", "XXX-3")).1;
     let line = in_zone.lines().find(|line| line.contains("registered")).expect("the first event");
     let time = line.split_whitespace().find(|word| word.contains(':')).unwrap();

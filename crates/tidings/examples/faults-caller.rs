@@ -28,6 +28,7 @@ impl FaultsClient {
         let service = match name.split('-').next() {
             Some("zone") => registry.service(name).prefer_own_zone(registry),
             Some("group") => registry.service(name).with_selector(Selector::new().group("vip").or_default_group()),
+            Some("region") => registry.service(name).with_selector(Selector::new().failover()),
             Some("subset") => ServiceClient::new(Picker::new(registry.reader(), name).with_subset(Subset::of(2, name))),
             _ => registry.service(name),
         };

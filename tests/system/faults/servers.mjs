@@ -51,6 +51,6 @@ function server(port) {
 
 for await (const line of readline.createInterface(process.stdin)) {
   const [port, behaviour, milliseconds] = line.split(" ");
-  if (!instances.has(port)) server(port).listen(Number(port), "127.0.0.1");
+  if (!instances.has(port)) server(port).listen(Number(port), "0.0.0.0");
   instances.set(port, { behaviour, milliseconds: Number(milliseconds), calls: 0, freeAt: 0 });
 }

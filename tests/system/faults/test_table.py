@@ -122,9 +122,10 @@ def test_a_client_avoids_one_bad_instance_and_gives_up_no_service(client, machin
 def test_each_preference_yields_to_broken_instances(name, machine):
     build, *arguments = CLIENTS[name]
     command = build(*arguments)
-    preferences = ["zone", "key", *(["subset", "session", "group"] if build is rust else [])]
+    preferences = ["zone", "key", *(["subset", "session", "group", "region"] if build is rust else [])]
     trial = Trial(machine, "http", preference_table(preferences))
-    rows = trial.run(machine.start("caller", *command, env={"TIDINGS_ZONE": "near"}, takes_input=True))
+    env = {"TIDINGS_ZONE": "near", "TIDINGS_FAILOVER": "us"}
+    rows = trial.run(machine.start("caller", *command, env=env, takes_input=True))
     for row in rows:
         print(f"{name}, {row.service}: {row.failed_share(NOTICED_WITHIN_S):.1%}")
         assert 0 < row.failed_share() and row.failed_share(NOTICED_WITHIN_S) <= FAILED_SHARE_MAX, row.service

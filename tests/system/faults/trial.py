@@ -2,7 +2,7 @@
 
 A caller prints `ready`. For each line `SERVICE NUMBER` on its input, it begins a POST or a gRPC call with a timeout of
 2 s, and at its end prints `done SERVICE NUMBER ok` or `done SERVICE NUMBER failed`. The first word of a
-service's name may be a preference: `zone`, `key`, and in Rust also `subset`, `session` and `group`.
+service's name may be a preference: `zone`, `key`, and in Rust also `subset`, `session`, `group` and `region`.
 """
 
 import collections
@@ -12,6 +12,7 @@ import re
 import time
 from pathlib import Path
 
+from harness.hosts import shell
 from harness.waiting import until
 
 HERE = Path(__file__).parent
@@ -22,6 +23,8 @@ RECOVERS_WITHIN_S = 5
 # A row begins this long after the one before, so that the caller has about three at a time.
 STAGGER_S = 9
 FIRST_PORT = 9000
+US_PORT = 8600
+US_ADDRESS = "10.9.0.1"
 # What the first two instances of a row have, and the others lack.
 PREFERRED = {"zone": {"zone": "near"}, "group": {"group": "vip"}}
 
@@ -97,7 +100,8 @@ class Row:
 
 class Trial:
     def __init__(self, machine, protocol, table=TABLE):
-        self.agent = machine.start_agent(0, "--xds")
+        abroad = start_region_us(machine) if any(fault.preference == "region" for fault, _ in table) else None
+        self.agent = machine.start_agent(0, "--xds", *(["--peer", f"us=http://127.0.0.1:{US_PORT}"] if abroad else []))
         self.servers = machine.start("servers", "node", HERE / "servers.mjs", protocol, takes_input=True)
         self.hit_ports = {}
         ports = itertools.count(FIRST_PORT)
@@ -106,7 +110,10 @@ class Trial:
             for port in row.ports:
                 self.servers.tell(f"{port} works")
                 fields = PREFERRED.get(row.fault.preference, {}) if port in row.ports[:2] else {}
-                self.agent.register(row.service, str(port), port=port, **fields)
+                if row.fault.preference == "region" and port not in row.ports[:2]:
+                    abroad.register(row.service, str(port), US_ADDRESS, port)
+                else:
+                    self.agent.register(row.service, str(port), port=port, **fields)
 
     def run(self, caller):
         caller.wait_for_line("(?m)^ready$", 180)
@@ -151,6 +158,15 @@ class Trial:
                 self.servers.tell(f"{port} works")
             for port in row.ports[1:] if row.fault.leaves_it_alone else []:
                 self.agent.call(f"/v2/registrations/{port}", "DELETE")
+
+
+def start_region_us(machine):
+    """An instance on loopback is not exported, so the machine gets another address."""
+    shell(f"ip address add {US_ADDRESS}/32 dev lo")
+    words = ["--cluster", "us", "--datacenter", "us", "--export", "*", "--data-dir", "us"]
+    agent = machine.launch("us", *words, env={"TIDINGS_BIND": "127.0.0.1:7000"}, port=US_PORT)
+    agent.wait_until_ready()
+    return agent
 
 
 def warm_up(caller, service):

@@ -48,7 +48,7 @@ pub(super) async fn run(args: CallersArgs, output: &Output) -> Result<(), CliFai
         rows: &answer.calls,
         columns: CALLS,
         nothing: match args.service {
-            Some(_) => "no program with the library has called this service lately",
+            Some(_) => "no program with the library has called this service lately; tidings services lists the names",
             None => "no caller has ejected an instance; name a service to see all its calls",
         },
         notice: None,

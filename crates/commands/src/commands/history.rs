@@ -76,6 +76,9 @@ pub(super) async fn run(args: HistoryArgs, output: &Output) -> Result<(), CliFai
     for (at_ms, text) in events {
         screen.line(step_line(answer.now_ms.saturating_sub(at_ms), &text)).await;
     }
+    if has_events && !service.is_empty() {
+        screen.line("Calls that fail at a healthy instance are no events; tidings callers shows the recent ones").await;
+    }
     Ok(())
 }
 

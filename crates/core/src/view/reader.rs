@@ -119,7 +119,9 @@ impl fmt::Debug for DoubtHandler {
 /// lookups then fail.
 ///
 /// Lookups cover the instances that name no namespace and no group, unless the reader is [`scoped`](Self::scoped).
+// `shared` comes first, so that it lies in the cache line that each pick reads.
 #[derive(Clone, Debug)]
+#[repr(C)]
 pub struct ViewReader {
     shared: Arc<SharedView>,
     scope: LookupScope,
@@ -367,6 +369,7 @@ impl ViewReader {
     }
 
     /// Whether the member has stopped, so that lookups fail.
+    #[inline]
     pub fn is_stopped(&self) -> bool {
         self.shared.status.phase() == STOPPED
     }

@@ -65,6 +65,7 @@ pub(super) struct StatusCell {
 
 impl StatusCell {
     /// [`JOINING`], `READY` or [`STOPPED`].
+    #[inline]
     pub(super) fn phase(&self) -> u8 {
         self.phase.load(Ordering::Acquire)
     }

@@ -16,14 +16,16 @@ use tidings_core::view::{Service, ServiceSlot, ViewReader};
 
 /// The instances that a picker chooses from. A set never changes. For each new snapshot of the service, the picker
 /// makes a new set.
+// The fields that every call reads come first, so that they take two cache lines.
 #[derive(Debug)]
+#[repr(C, align(64))]
 pub(super) struct CandidateSet {
-    source: Option<ServiceSnapshot>,
     /// It is empty only if all tiers are.
     first: Tier,
-    later: Vec<Tier>,
     /// When the slow start of the newest candidate ends.
     slow_start_end: Time,
+    source: Option<ServiceSnapshot>,
+    later: Vec<Tier>,
     owners: OnceLock<Box<KeyOwners>>,
 }
 
@@ -112,6 +114,7 @@ impl CandidateSet {
 
 /// A snapshot of a service, and the slot that shows whether a newer one exists.
 #[derive(Debug)]
+#[repr(C)]
 pub(super) struct ServiceSnapshot {
     service: Arc<Service>,
     slot: Arc<ServiceSlot>,

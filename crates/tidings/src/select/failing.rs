@@ -25,7 +25,8 @@ fn limit(settings: &Ejection) -> u16 {
 
 impl FailureScore {
     pub(super) fn is_failing(&self, settings: &Ejection) -> bool {
-        self.excess.load(Relaxed) >= limit(settings).max(1)
+        let excess = self.excess.load(Relaxed);
+        excess > 0 && excess >= limit(settings)
     }
 
     pub(super) fn is_clean(&self) -> bool {

@@ -102,11 +102,11 @@ impl InstancePicker for Picker {
 #[repr(C, align(64))]
 pub struct Picker {
     candidate_set: ArcSwap<CandidateSet>,
-    reader: ViewReader,
     clock: Clock,
     random: AtomicU64,
     seed: u64,
     slow_start: Option<SlowStart>,
+    reader: ViewReader,
     name: Arc<str>,
     /// That of the first tier.
     ejector: Arc<Ejector>,

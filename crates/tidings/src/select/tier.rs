@@ -60,6 +60,7 @@ impl Tier {
 }
 
 impl<'a> Choice<'a> {
+    #[inline]
     pub(super) fn in_tier<'t>(&self, tier: &'t Tier, rule: &impl TierRule) -> Option<&'t Arc<Candidate>> {
         tier.ejector.sweep_if_due(self.now);
         let heeded = tier.ejector.must_avoid_ejected().then_some(&*tier.ejector);

@@ -174,7 +174,14 @@ impl<'a> BalancerContext<'a> {
     }
 
     /// Whether the candidate may get this call: it is not ejected or avoided, and the call has not tried it.
+    #[inline]
     pub fn allows(&self, candidate: &Candidate) -> bool {
+        let rules_none_out = self.ejector.is_none() && self.call.tries() == 0 && !self.avoids_failing;
+        rules_none_out || self.allows_after_failures(candidate)
+    }
+
+    #[cold]
+    fn allows_after_failures(&self, candidate: &Candidate) -> bool {
         self.ejector.is_none_or(|ejector| ejector.may(candidate, self.now))
             && !self.call.has_tried(candidate.token())
             && !(self.avoids_failing && candidate.is_failing())
@@ -194,6 +201,7 @@ impl<'a> BalancerContext<'a> {
 
     /// Whether a candidate that was drawn accepts the call. During slow start it accepts only some of the calls for
     /// which it is drawn.
+    #[inline]
     fn accepts(&self, candidate: &Candidate) -> bool {
         if !self.allows(candidate) {
             return false;

@@ -7,7 +7,9 @@ use std::time::Duration;
 use tidings::select::balance::BalancerName;
 use tidings::select::{Candidate, Picker, Subset, key_hash};
 use tidings::simulation::Simulation;
-use tidings::{Call, Failure, Instance, Registry, Selector, ServiceClient};
+use tidings::{Builder, Call, Failure, Instance, Registry, Selector, ServiceClient};
+use tidings_core::sources::{Import, Importer, SourceEvent, SourceKind};
+use tidings_core::time::Time;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -25,6 +27,7 @@ enum Preference {
     Subset,
     Session,
     Group,
+    Region,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -84,20 +87,27 @@ impl Case {
 
     async fn client(self, member: &Registry) -> ServiceClient {
         let (near, far) = (1 + self.draw("near") % 4, 1 + self.draw("far") % 4);
+        let mut abroad = Vec::new();
         for port in 1..=near + far {
             let instance = Instance::on_port("web", port as u16).unwrap();
             let instance = match self.preference {
+                Preference::Region if port > near => {
+                    abroad.push(Instance::new("web", format!("10.9.0.1:{port}")).unwrap().with_id(&port.to_string()));
+                    continue;
+                }
                 Preference::Zone if port <= near => instance.with_zone("near"),
                 Preference::Group if port <= near => instance.with_group("vip"),
                 _ => instance,
             };
             member.register(instance).await.unwrap().keep();
         }
+        import_from_us(member, abroad).await;
         let picker = Picker::new(member.reader(), "web").with_balancer(self.balancer.balancer());
         ServiceClient::new(match self.preference {
             Preference::Zone => picker.with_selector(Selector::new().near(["near"])),
             Preference::Subset => picker.with_subset(Subset::of(near as usize, "shop")),
             Preference::Group => picker.with_selector(Selector::new().group("vip").or_default_group()),
+            Preference::Region => picker.with_selector(Selector::new().failover()),
             Preference::Session => picker,
         })
     }
@@ -145,12 +155,25 @@ impl Case {
     }
 }
 
+/// Publishes instances of another region, as a gateway does.
+async fn import_from_us(member: &Registry, instances: Vec<Instance>) {
+    let imports = instances.into_iter().map(|instance| Import { node: "far".into(), instance });
+    let mut importer = Importer::new("us".into(), SourceKind::Region);
+    importer.handle(Time::ZERO, 1, SourceEvent::Snapshot(imports.collect()));
+    for _ in ["instances", "state"] {
+        let results = member.seam().publish_imports(importer.inputs(Time::ZERO, 100)).await.unwrap();
+        importer.published(Time::ZERO, results);
+    }
+}
+
 /// Runs a history for each seed and each preference.
 fn histories(hit: Hit, check: impl Fn(Case, &[Made])) {
     for seed in seeds() {
-        for preference in [Preference::Zone, Preference::Subset, Preference::Session, Preference::Group] {
+        for preference in
+            [Preference::Zone, Preference::Subset, Preference::Session, Preference::Group, Preference::Region]
+        {
             let mut simulation = Simulation::new(seed);
-            simulation.host("shop", idle);
+            simulation.host("shop", async |builder: Builder| idle(builder.failover(["us"])).await);
             simulation.settle();
             let case = Case::of(seed, preference, hit);
             check(case, &simulation.run_on("shop", case.calls(simulation.member("shop"))));
