@@ -58,7 +58,7 @@ def test_rust(rust_client, machine):
 @pytest.fixture(scope="module")
 def ansible():
     # The oldest of its modules for Consul works with py-consul up to this version only.
-    return packages.python_with("ansible==12.3.0", "py-consul==1.3.0").with_name("ansible-playbook")
+    return packages.python_with("ansible==15.1.0", "py-consul==1.3.0").with_name("ansible-playbook")
 
 
 def test_ansible(ansible, machine):

@@ -85,7 +85,8 @@ def test_seed_gone_for_good(network: Network) -> None:
 
 
 def test_second_address(network: Network) -> None:
-    seed = first_member(network)
+    """A provisional address would yield to the one at which the other joins."""
+    seed = Host(network, "10.9.0.1").start("seed", "--advertise", "10.9.0.1", *WEB).wait_until_ready()
     seed.add_address("10.9.1.1")
     joiner = Host(network, "10.9.0.2").start("joiner", "--join", "10.9.1.1:7900").wait_until_ready()
     wait_for_web([joiner], [seed])

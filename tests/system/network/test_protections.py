@@ -206,7 +206,7 @@ def outputs_of(machine, agent):
     token = "SECRET-token-of-the-api"
     ids = [one["record"]["id"] for one in agent.call("/v2/instances", token=token)["instances"]]
     paths = [path for path, methods in agent.call("/v2/openapi.json", token=token)["paths"].items() if "get" in methods]
-    paths = [path for path in paths if not re.search("events|messages", path)]
+    paths = [path for path in paths if not re.search("events|messages|changes", path)]
     paths += [f"/v1/agent/{part}" for part in ("self", "checks", "services", "service/{instance}")]
     paths += ["/v1/health/service/web", "/v1/health/state/any", "/v1/catalog/service/web", "/eureka/apps"]
     paths += ["/v2/config?member=agent-1"]

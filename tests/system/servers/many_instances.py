@@ -57,8 +57,8 @@ def start_proxy(host: Host, proxy: Proxy) -> None:
 
 
 def addresses(count: int) -> list[str]:
-    """They are on the loopback of each proxy's host."""
-    return [f"127.0.1.{number + 1}" for number in range(count)]
+    """Each proxy's host has them all. An agent would give no other machine an address of loopback."""
+    return [f"10.8.0.{number + 1}" for number in range(count)]
 
 
 def expect_calls_to_all(host: Host, proxy: Proxy, size: int) -> None:
@@ -96,6 +96,7 @@ def main() -> None:
         for host in network.hosts:
             host.shell("ip link set eth0 mtu 1500")
         for proxy, host in hosts.items():
+            host.shell("ip route add local 10.8.0.0/24 dev lo")
             with inside(host.namespace):
                 threading.Thread(target=Backends(("", BACKEND_PORT), Backend).serve_forever, daemon=True).start()
                 start_proxy(host, proxy)
