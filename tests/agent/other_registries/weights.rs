@@ -140,3 +140,22 @@ async fn a_deleted_node_keeps_its_weight_only_if_the_same_session_creates_it_aga
     elsewhere.create(NODE, "h:1", EPHEMERAL).await.unwrap();
     eventually("the weight has ended, and the new node stays", async || weight_at(&b) == Some(1)).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_deleted_node_loses_its_weight_although_its_agent_drains_at_once() {
+    const NODE: &str = "/services/web/1";
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let mut first = ZkClient::open(&a).await;
+    first.create(NODE, "h:1", EPHEMERAL).await.unwrap();
+    a.set_weight("web", 7).await;
+    b.until_web(|web| web.all().iter().any(|one| one.instance.weight == 7)).await;
+    first.call(2, &[field(NODE), int(-1)]).await.unwrap();
+    assert!(a.registry.drain(Duration::from_secs(20)).await.unwrap().is_clean());
+
+    b.until_web_at(&[]).await;
+    let mut second = ZkClient::open(&b).await;
+    second.create(NODE, "h:1", EPHEMERAL).await.unwrap();
+    let weight = || b.services.instance(&NODE.into()).map(|local| local.weight);
+    eventually("the weight has ended", async || weight() == Some(1)).await;
+}

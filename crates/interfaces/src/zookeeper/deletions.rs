@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::task::AbortHandle;
 
 use crate::state::HttpState;
+use tidings::registry::Pass;
 use tidings_agent_runtime::services::LocalServiceError;
 use tidings_agent_runtime::services::session::SessionId;
 use tidings_core::ledger::{Rank, Retention, SharedId};
@@ -47,8 +48,10 @@ impl NodeDeletions {
             let removals = vec![Removal::Id(id, Retention::Brief)];
             return services.remove_of_service(service, removals, self.http.asker()).await;
         }
+        // A drain waits for the completion. Once the gate is closed, the removal itself is refused.
+        let pass = self.http.registry.gate().task().ok();
         let rank = services.remove_registrations(service, id.clone(), self.http.asker()).await?;
-        let waiting = Arc::clone(self).complete_later(id.clone());
+        let waiting = Arc::clone(self).complete_later(id.clone(), pass);
         let panics = self.http.registry.seam().panics().clone();
         let mut pending = self.pending();
         let timer = tokio::spawn(panics.contained("completes the deletion of a node", waiting)).abort_handle();
@@ -67,9 +70,13 @@ impl NodeDeletions {
         }
     }
 
-    async fn complete_later(self: Arc<Self>, id: SharedId) {
+    async fn complete_later(self: Arc<Self>, id: SharedId, _pass: Option<Pass>) {
         let mut closing = self.http.closing.clone();
-        let _ = tokio::time::timeout(RECREATION_WAIT, closing.wait_for(|is_closing| *is_closing)).await;
+        tokio::select! {
+            () = tokio::time::sleep(RECREATION_WAIT) => {}
+            () = self.http.registry.gate().closed() => {}
+            _ = closing.wait_for(|is_closing| *is_closing) => {}
+        }
         let Some(deletion) = self.pending().remove(&id) else { return };
         self.complete(id, deletion.rank).await;
     }

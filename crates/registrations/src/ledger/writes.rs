@@ -127,7 +127,10 @@ impl AgentLedger {
     /// # Errors
     /// The agent takes no writes now, or a holder forbids one of the removals. None is made then.
     pub(crate) fn remove(&mut self, removals: &[Removal], rank: Rank, has_token: bool) -> Result<(), WriteRefusal> {
-        self.next_rank()?;
+        // A draining agent gives no rank, so this completes a removal that it has acknowledged before.
+        if self.ledger.phase != MemberPhase::Draining {
+            self.next_rank()?;
+        }
         let checked = removals.iter().map(|removal| {
             let removed = self.removed_by(removal);
             let statement = self.removal_statement(removal, rank);
