@@ -77,7 +77,7 @@ pub(super) async fn run(args: HistoryArgs, output: &Output) -> Result<(), CliFai
         screen.line(step_line(answer.now_ms.saturating_sub(at_ms), &text)).await;
     }
     if has_events && !service.is_empty() {
-        screen.line("Calls that fail at a healthy instance are no events; tidings callers shows the recent ones").await;
+        screen.line("Failed calls to a healthy instance are no events; tidings callers shows them".to_owned()).await;
     }
     Ok(())
 }
