@@ -386,7 +386,7 @@ runroot = "$work/podman/run"
 CONF
 export CONTAINERS_CONF=$work/podman/containers.conf CONTAINERS_STORAGE_CONF=$work/podman/storage.conf
 docker() { podman "$@"; }
-libraries_of() { (for program; do ldd "$program"; done) | grep -o '/[^ ]*' | sort -u; }
+libraries_of() { (for program; do ldd "$program"; done) | grep -o '/[^ ]*' | sort -u; echo /etc/ld.so.cache; }
 install "$tidings" "$work/image/tidings"
 mkdir -p "$work/image/data/var/lib/tidings"
 chown 65532:65532 "$work/image/data/var/lib/tidings"

@@ -152,7 +152,7 @@ class Trial:
         in_pod = {"KUBERNETES_SERVICE_HOST": self.kubernetes.host.ip, "KUBERNETES_SERVICE_PORT": str(API_PORT)}
         for number, agent in enumerate(self.agents):
             role = in_pod if agent in self.importers else {"TIDINGS_KUBERNETES": "false"}
-            agent.start(f"agent-{number}", env=stated | role | {"POD_IP": agent.ip})
+            agent.start(f"agent-{number}", env=stated | role | {"POD_IP": agent.ip, "TIDINGS_DATA_DIR": agent.link})
         self.everywhere("web", WEB)
         self.everywhere(f"other-{OTHER_SERVICES - 1}", [f"10.80.3.{OTHER_SERVICES}"])
         self.everywhere("hidden", [])

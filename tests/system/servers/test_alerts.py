@@ -304,7 +304,8 @@ def test_many_dns_connections(cluster: Cluster) -> None:
 def test_steady_changes(optimised_tidings: str, cluster: Cluster) -> None:
     """Above 500 changes a second, a member sends batches, and these need few rumors."""
     cluster.machine.tidings = optimised_tidings
-    cluster.agent(1)
+    # Otherwise each registration waits for the disk.
+    cluster.agent(1, "--no-data-dir")
     cluster.grow(2)
     assert cluster.is_quiet("TidingsQueueFills")
 
