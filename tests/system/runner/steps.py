@@ -135,7 +135,8 @@ STEPS = {step.name: step for steps in KINDS.values() for step in steps}
 MEASURING = {*(step.name for step in BENCHMARK), "layers", "planted", "tune-holds", "tune-safe"}
 PACKAGING = {"machines", "packages", "install-from-source", "install"}
 MANY_FRAMEWORKS = {"applications", "conformance", "faults", "rollouts", "runtimes", "stopping", "zookeeper-nacos"}
-ONLY_FOR_RELEASE = MEASURING | PACKAGING | MANY_FRAMEWORKS
+OWN_BUILDS = {"determinism", "features", "simulated-services"}
+ONLY_FOR_RELEASE = MEASURING | PACKAGING | MANY_FRAMEWORKS | OWN_BUILDS
 
 if __name__ == "__main__":
     for kind, steps in KINDS.items():
