@@ -367,7 +367,7 @@ impl CallStats {
         let before = self.latency();
         let since = now.as_nanos().saturating_sub(self.measured_at.load(Relaxed)) as f64;
         self.measured_at.store(now.as_nanos(), Relaxed);
-        let keep = if nanos >= before { 0.0 } else { decay(since / tau) };
+        let keep = if nanos >= before { 0.0 } else { decay(since * tau.recip()) };
         // At least 1, because 0 means that nothing was measured.
         let after = (before * keep + nanos * (1.0 - keep)).max(1.0);
         self.latency.store(after.to_bits(), Relaxed);

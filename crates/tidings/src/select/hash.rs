@@ -64,7 +64,7 @@ fn ln(x: f64) -> f64 {
 
 /// `e^-x` for `x >= 0`, correct to about 3 %. One division is faster than a call of the platform's library.
 pub(super) fn decay(x: f64) -> f64 {
-    1.0 / (1.0 + x * (1.0 + x * (0.5 + x * (1.0 / 6.0 + x / 24.0))))
+    1.0 / (1.0 + x * (1.0 + x * (0.5 + x * (1.0 / 6.0 + x * (1.0 / 24.0)))))
 }
 
 /// Turns a counter into a number without a visible pattern: splitmix64 (Steele, Lea and Flood, 2014).

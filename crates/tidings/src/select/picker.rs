@@ -290,7 +290,7 @@ impl Picker {
         if set.is_empty() {
             return Err(self.why_no_instance(&set));
         }
-        let slow_start = self.slow_start.filter(|_| set.is_slow_start(now));
+        let slow_start = self.slow_start.as_ref().filter(|_| set.is_slow_start(now));
         let choice = Choice { call, now, source, seed: self.seed, random: self.draw(), slow_start };
         let chosen = choice.in_tier(set.preferred_tier(call, choice.random), rule);
         match chosen {

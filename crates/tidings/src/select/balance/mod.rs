@@ -114,7 +114,7 @@ pub struct BalancerContext<'a> {
     random: Cell<u64>,
     was_key_read: Cell<bool>,
     ejector: Option<&'a Ejector>,
-    slow_start: Option<SlowStart>,
+    slow_start: Option<&'a SlowStart>,
     avoids_failing: bool,
 }
 
@@ -124,7 +124,7 @@ impl<'a> BalancerContext<'a> {
         now: Time,
         (seed, random): (u64, u64),
         ejector: Option<&'a Ejector>,
-        slow_start: Option<SlowStart>,
+        slow_start: Option<&'a SlowStart>,
     ) -> Self {
         let (random, was_key_read) = (Cell::new(random), Cell::new(false));
         Self { call, now, seed, random, was_key_read, ejector, slow_start, avoids_failing: false }
@@ -190,7 +190,7 @@ impl<'a> BalancerContext<'a> {
     /// The part of its full share that the candidate gets now, above 0 and up to 1. It is less than 1 only during slow
     /// start.
     pub fn slow_start_share(&self, candidate: &Candidate) -> f64 {
-        let Some(SlowStart { window, percent_min }) = self.slow_start else { return 1.0 };
+        let Some(&SlowStart { window, percent_min }) = self.slow_start else { return 1.0 };
         let since = candidate.call_stats.healthy_since.load(std::sync::atomic::Ordering::Relaxed);
         if since == 0 {
             return 1.0;
