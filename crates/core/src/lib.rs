@@ -57,6 +57,8 @@ pub mod rate_limit;
 pub mod recording;
 pub mod records;
 pub mod settings;
+pub mod shared_sort;
+pub mod sorted_map;
 pub mod sources;
 pub mod spelling;
 pub mod swim;

@@ -2,9 +2,10 @@
 
 #![allow(clippy::disallowed_types, reason = "a lock guards the counts; neither the node nor lookups take it")]
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::sorted_map::SortedMap;
 
 /// Limit on names in one [`NameCounters`]. Events of further names are counted together, without their name.
 pub const COUNTED_NAMES_MAX: usize = 1_000;
@@ -16,7 +17,7 @@ pub type NamedCounts<K> = Vec<(Arc<str>, K, u64)>;
 /// limited.
 #[derive(Debug)]
 pub struct NameCounters<K> {
-    counts: Mutex<BTreeMap<Arc<str>, BTreeMap<K, u64>>>,
+    counts: Mutex<SortedMap<Arc<str>, SortedMap<K, u64>>>,
     left_out: AtomicU64,
 }
 
@@ -29,7 +30,7 @@ impl<K> Default for NameCounters<K> {
 
 impl<K: Ord + Copy> NameCounters<K> {
     /// Locks the counts. A poisoned lock can be used, because each count changes in one step.
-    fn counts(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, BTreeMap<K, u64>>> {
+    fn counts(&self) -> MutexGuard<'_, SortedMap<Arc<str>, SortedMap<K, u64>>> {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -47,7 +48,7 @@ impl<K: Ord + Copy> NameCounters<K> {
         if let Some(kinds) = counts.get_mut(name) {
             *kinds.entry(kind).or_default() += 1;
         } else if counts.len() < COUNTED_NAMES_MAX {
-            counts.insert(Arc::from(name), BTreeMap::from([(kind, 1)]));
+            counts.insert(Arc::from(name), SortedMap::from_iter([(kind, 1)]));
         } else {
             self.left_out.fetch_add(1, Ordering::Relaxed);
         }

@@ -1,10 +1,10 @@
 //! Rate limits for actions and for warnings.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::effect::Warning;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// Minimum time between two warnings of the same kind about the same sender.
@@ -75,7 +75,7 @@ impl TokenBucket {
 /// Lets one warning of each kind and sender through in each [`WARN_AGAIN_AFTER`].
 #[derive(Default, Debug)]
 pub struct WarningLimiter {
-    reported_at: BTreeMap<(u8, SocketAddr), Time>,
+    reported_at: SortedMap<(u8, SocketAddr), Time>,
 }
 
 impl WarningLimiter {

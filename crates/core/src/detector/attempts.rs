@@ -1,6 +1,5 @@
 //! Attempts to reach members. Each attempt is a probe of one member and its quick retries.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::DetectorMechanism;
@@ -9,6 +8,7 @@ use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::prober::Prober;
 use crate::membership::roster::RosterEntry;
 use crate::membership::{MemberState, NodeId};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::HeartbeatRequest;
 
@@ -71,7 +71,7 @@ impl Attempt {
 
 /// The attempts that are under way, by member.
 #[derive(Default, Debug)]
-pub(super) struct Attempts(BTreeMap<NodeId, Attempt>);
+pub(super) struct Attempts(SortedMap<NodeId, Attempt>);
 
 impl Attempts {
     /// Begins an attempt. Its first probe is due at once. `pause` is how long the member's machine may stand still.

@@ -3,7 +3,6 @@
 //!
 //! A check runs beside a suspicion, or as a **link check** for a member that is under no suspicion.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::DetectorAction;
@@ -14,6 +13,7 @@ use super::prober::{AWAITED_FOR, Prober};
 use crate::membership::history::Observation;
 use crate::membership::roster::Roster;
 use crate::membership::{MemberState, NodeId, Peer};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// The accepted chance that the measured packet loss alone makes a link look cut.
@@ -47,7 +47,7 @@ struct CutCheck {
 /// The checks that are under way, and what link checks have found. Any answer of a member ends its check.
 #[derive(Default, Debug)]
 pub(super) struct CutChecks {
-    open: BTreeMap<NodeId, CutCheck>,
+    open: SortedMap<NodeId, CutCheck>,
     /// The members that a link check has found behind a cut. They are not among the suspects: others observe them, and
     /// a suspicion of each would only add to the traffic and to the chance of a wrong report.
     behind_cuts: ProbeRotation,

@@ -1,11 +1,11 @@
 //! Limits the probes that follow from doubts. A doubt is a sign that a member may be dead, such as a closed connection.
 //! Strangers can forge such signs.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::membership::NodeId;
 use crate::rate_limit::TokenBucket;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// Minimum time between two probes of a member that only follow from doubts. So others cannot make this member send
@@ -21,13 +21,13 @@ pub const DOUBTS_AT_ONCE: u32 = 100;
 #[derive(Debug)]
 pub(super) struct DoubtLimit {
     /// When each member was last probed because of a doubt.
-    probed_at: BTreeMap<NodeId, Time>,
+    probed_at: SortedMap<NodeId, Time>,
     overall: TokenBucket,
 }
 
 impl DoubtLimit {
     pub(super) fn new(now: Time) -> Self {
-        Self { probed_at: BTreeMap::new(), overall: TokenBucket::new(DOUBTS_PER_SECOND, DOUBTS_AT_ONCE, now) }
+        Self { probed_at: SortedMap::new(), overall: TokenBucket::new(DOUBTS_PER_SECOND, DOUBTS_AT_ONCE, now) }
     }
 
     /// Returns whether the member may be probed now, and counts the probe if so.

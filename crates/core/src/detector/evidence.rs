@@ -7,10 +7,9 @@
 //! that affects all members, or only the one that suspects, counts in favour of the suspect. This module handles
 //! neither time nor messages.
 
-use std::collections::BTreeMap;
-
 use crate::membership::NodeId;
 use crate::membership::history::Observation;
+use crate::sorted_map::SortedMap;
 
 /// A member is faulty if the share of probes that it answers is at most this part of the usual share.
 const FAULTY_SHARE: f64 = 0.25;
@@ -123,7 +122,7 @@ pub(super) enum SuspicionState {
 pub(super) fn assess(
     own: ProbeCount,
     guess: f64,
-    testimonies: &BTreeMap<NodeId, ProbeReport>,
+    testimonies: &SortedMap<NodeId, ProbeReport>,
     quorum: usize,
     probes: u32,
 ) -> SuspicionState {
@@ -194,7 +193,7 @@ mod tests {
         ProbeCount { sent, answered }
     }
 
-    fn reports(each: &[(ProbeCount, ProbeCount)]) -> BTreeMap<NodeId, ProbeReport> {
+    fn reports(each: &[(ProbeCount, ProbeCount)]) -> SortedMap<NodeId, ProbeReport> {
         each.iter()
             .zip(1..)
             .map(|(&(accused, accuser), id)| {

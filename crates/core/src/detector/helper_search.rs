@@ -1,13 +1,12 @@
 //! Chooses the members that are asked to probe a suspect.
 
-use std::collections::BTreeMap;
-
 use rand::rngs::Xoshiro256PlusPlus;
 
 use super::help_request::HelpRequest;
 use super::probe_rotation::ProbeRotation;
 use crate::membership::NodeId;
 use crate::membership::roster::Roster;
+use crate::sorted_map::SortedMap;
 
 /// Limit on the helpers that are asked about one suspect.
 const HELPERS_MAX: usize = 12;
@@ -20,7 +19,7 @@ pub(super) struct HelperSearch<'s> {
     /// The members that this one cannot reach. They are not asked.
     pub(super) suspects: &'s ProbeRotation,
     /// The helpers that were asked already.
-    pub(super) asked: &'s BTreeMap<NodeId, HelpRequest>,
+    pub(super) asked: &'s SortedMap<NodeId, HelpRequest>,
 }
 
 impl HelperSearch<'_> {

@@ -1,12 +1,11 @@
 //! Host probes tell a paused process from a silent host: the kernel of a paused process still accepts a TCP
 //! connection. This module decides when to connect. The driver connects.
 
-use std::collections::BTreeMap;
-
 use super::DetectorAction;
 use super::DetectorMechanism;
 use super::prober::Prober;
 use crate::membership::{NodeId, Peer};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// How many connections are tried. TCP itself repeats a lost first packet only after a second.
@@ -17,7 +16,7 @@ const CONNECTS_PER_TIMEOUT: u32 = 8;
 
 /// The suspects whose hosts have not answered yet.
 #[derive(Default, Debug)]
-pub(super) struct HostProbes(BTreeMap<NodeId, HostProbe>);
+pub(super) struct HostProbes(SortedMap<NodeId, HostProbe>);
 
 #[derive(Debug)]
 struct HostProbe {

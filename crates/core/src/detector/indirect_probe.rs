@@ -1,7 +1,6 @@
 //! Indirect probes: another member suspects a third one and asks this member to probe both. This member reports the
 //! answers, and the one that asked evaluates them.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::prober::Prober;
 use super::{DetectorAction, ProbeCount};
 use crate::membership::{NodeId, Peer};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::Probe;
 
@@ -68,7 +68,7 @@ impl IndirectProbe {
 /// The suspicions of other members that this one helps with, by the requester and the number that it gave to its
 /// suspicion.
 #[derive(Default, Debug)]
-pub(super) struct IndirectProbes(BTreeMap<(NodeId, u32), IndirectProbe>);
+pub(super) struct IndirectProbes(SortedMap<(NodeId, u32), IndirectProbe>);
 
 impl IndirectProbes {
     /// Handles a request. Returns `false` if it is not answered, because a limit is reached or this member is in poor

@@ -1,10 +1,10 @@
 //! What a member knows of its links: their round-trip times, and the share of probes that is answered.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::membership::NodeId;
 use crate::membership::roster::Roster;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// The longest that a probe waits for its answer.
@@ -51,7 +51,7 @@ pub(super) fn unknown_link_timeout(usual: Option<Rtt>, least: Duration) -> Durat
 pub(crate) struct Links {
     /// Minimum time that a probe waits for its answer.
     timeout_min: Duration,
-    rtts: BTreeMap<NodeId, Rtt>,
+    rtts: SortedMap<NodeId, Rtt>,
     /// The round-trip time over all links; `None` before the first answer.
     pub(crate) overall: Option<Rtt>,
     late_answers: LateAnswers,
@@ -68,7 +68,7 @@ impl Links {
     pub(super) fn new(timeout_min: Duration, now: Time) -> Self {
         Self {
             timeout_min,
-            rtts: BTreeMap::new(),
+            rtts: SortedMap::new(),
             overall: None,
             late_answers: LateAnswers::default(),
             last_late: None,
@@ -178,7 +178,7 @@ const LATE_ANSWER_KEPT: Duration = Duration::from_secs(10);
 /// moment with late answers means that the member stalled, which says nothing about its link. If its next answers are
 /// late as well, the link has become slower.
 #[derive(Default, Debug)]
-pub(super) struct LateAnswers(BTreeMap<NodeId, Time>);
+pub(super) struct LateAnswers(SortedMap<NodeId, Time>);
 
 impl LateAnswers {
     /// Whether an answer says something about the speed of the link.

@@ -1,8 +1,7 @@
 //! Members that this one probes in turn, because each round probes only a few of them.
 
-use std::collections::BTreeSet;
-
 use crate::membership::NodeId;
+use crate::sorted_map::SortedSet;
 
 /// How many members one round probes in each group of unreachable members.
 pub(super) const UNREACHABLE_PROBED_MAX: usize = 4;
@@ -10,7 +9,7 @@ pub(super) const UNREACHABLE_PROBED_MAX: usize = 4;
 /// A group of members that are probed in turn.
 #[derive(Default, Debug)]
 pub(super) struct ProbeRotation {
-    members: BTreeSet<NodeId>,
+    members: SortedSet<NodeId>,
     /// The index in `members` at which the next round continues.
     next: usize,
 }

@@ -1,7 +1,6 @@
 //! Sends the probes of this member and learns from the answers: how long to wait for the next answers, and whether the
 //! silence of other members says anything about those members.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::connectivity::Connectivity;
@@ -14,6 +13,7 @@ use crate::membership::history::Observation;
 use crate::membership::roster::Roster;
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::rate_limit::TokenBucket;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::Probe;
 
@@ -61,7 +61,7 @@ pub(super) struct Prober {
     pub(super) health: LocalHealth,
     pub(super) connectivity: Connectivity,
     last_number: u32,
-    awaited: BTreeMap<u32, AwaitedProbe>,
+    awaited: SortedMap<u32, AwaitedProbe>,
     /// The rate limit [`FAILURE_DATAGRAMS_PER_SECOND`].
     failure_limit: TokenBucket,
     actions: Vec<DetectorAction>,
@@ -76,7 +76,7 @@ impl Prober {
             health: LocalHealth::new(settings.uses(DetectorMechanism::HealthScore)),
             connectivity: Connectivity::new(&settings, now),
             last_number: 0,
-            awaited: BTreeMap::new(),
+            awaited: SortedMap::new(),
             failure_limit: TokenBucket::new(FAILURE_DATAGRAMS_PER_SECOND, FAILURE_DATAGRAMS_AT_ONCE, now),
             actions: Vec::new(),
             settings,

@@ -5,7 +5,6 @@
 //! reports in time, the successor answered no probe, and every member of a control group answered. So it seldom
 //! succeeds with packet loss, slow links, partitions or overload. The attempt and its suspicion then decide.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::evidence::{self, ProbeReport, QUORUM, SuspicionState};
@@ -15,6 +14,7 @@ use super::{DetectorAction, DetectorMechanism, ProbeCount};
 use crate::membership::history::Observation;
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId, Peer};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::Probe;
 
@@ -56,7 +56,7 @@ struct QuickCheck {
     began: Time,
     next_at: Time,
     /// The helpers and their reports. Empty while the first probe waits for its answer.
-    helpers: BTreeMap<NodeId, Option<ProbeReport>>,
+    helpers: SortedMap<NodeId, Option<ProbeReport>>,
     control_group: Vec<Peer>,
     has_repeated_controls: bool,
 }
@@ -88,7 +88,7 @@ impl QuickChecks {
                 number,
                 began: pause_ends,
                 next_at,
-                helpers: BTreeMap::new(),
+                helpers: SortedMap::new(),
                 control_group: Vec::new(),
                 has_repeated_controls: false,
             });

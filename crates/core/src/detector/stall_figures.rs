@@ -1,12 +1,13 @@
 //! The stall figures that a member knows: its own, and those of its near successors on the ring. They travel backwards
 //! along the ring in heartbeats and in answers to probes, so they cost no datagram.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::stalls::{OwnStalls, STALL_FIGURE_MAX, STALL_PERIOD, from_steps, to_steps};
 use crate::membership::NodeId;
 use crate::membership::roster::{Roster, RosterEntry};
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::StallFigureList;
 
@@ -27,7 +28,7 @@ const KEPT_PROBE_INTERVALS: u32 = 20;
 pub(crate) struct StallFigures {
     pub(crate) own: OwnStalls,
     /// The figures from lists, and when each arrived last.
-    listed: BTreeMap<NodeId, (Duration, Time)>,
+    listed: SortedMap<NodeId, (Duration, Time)>,
     in_last_heartbeat: Option<StallFigureList>,
     /// What that list was made from. `None` once the figure of another member has changed.
     last_basis: Option<ListBasis>,
@@ -47,7 +48,7 @@ impl StallFigures {
     pub(super) fn new(now: Time) -> Self {
         Self {
             own: OwnStalls::new(now),
-            listed: BTreeMap::new(),
+            listed: SortedMap::new(),
             in_last_heartbeat: None,
             last_basis: None,
             skipped: Duration::ZERO,
@@ -86,7 +87,7 @@ impl StallFigures {
             return Duration::ZERO;
         }
         let mut figures: Vec<_> = near_successors(roster).map(|id| self.of(id)).chain([self.own.figure()]).collect();
-        figures.sort_unstable();
+        figures.sort_shared();
         figures.into_iter().nth_back(USUAL_MEMBERS - 1).unwrap_or_default()
     }
 

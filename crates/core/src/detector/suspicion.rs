@@ -2,7 +2,6 @@
 //! and when a suspicion ends. `evidence` decides when the reports are enough. The parent module decides which members
 //! are suspected.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rand::rngs::Xoshiro256PlusPlus;
@@ -22,6 +21,7 @@ use crate::membership::history::Observation;
 use crate::membership::roster::Roster;
 use crate::membership::status_update::Finding;
 use crate::membership::{MemberState, NodeId, Peer};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::Probe;
 
@@ -73,7 +73,7 @@ const ANSWER_TIME_MAX: Duration = Duration::from_secs(1);
 struct Suspicion {
     number: u32,
     burst: ProbeBurst,
-    helpers: BTreeMap<NodeId, HelpRequest>,
+    helpers: SortedMap<NodeId, HelpRequest>,
     opened: Time,
     until: Time,
     /// Silence confirms nothing before this time: the suspect answered as late in earlier waves of latency, or only
@@ -113,7 +113,7 @@ impl Suspicion {
     /// Evaluates the probes of this member and the reports of the helpers.
     fn assess(&self, now: Time, timeout: Duration, answers: AnswerRatio, quorum: usize) -> SuspicionState {
         let reports = self.helpers.iter().filter_map(|(other, asked)| asked.report.map(|report| (*other, report)));
-        let reports: BTreeMap<_, _> = reports.collect();
+        let reports: SortedMap<_, _> = reports.collect();
         let refused = reports.values().filter(|report| report.is_refused).count();
         let probes = if self.is_final { FINAL_CHECK_PROBES_MIN } else { 0 };
         // A firewall may refuse some members and not others. A helper that reaches the suspect needs longer to report,
@@ -134,11 +134,11 @@ impl Suspicion {
 /// The members that this one does not reach, and its open suspicions.
 #[derive(Debug)]
 pub(super) struct Suspicions {
-    open: BTreeMap<NodeId, Suspicion>,
+    open: SortedMap<NodeId, Suspicion>,
     /// Members that this one cannot reach itself.
     pub(super) suspects: ProbeRotation,
     /// The suspects whose hosts told this member that no process has the port.
-    refusing: BTreeSet<NodeId>,
+    refusing: SortedSet<NodeId>,
     /// Members that this one last reported as unreachable. It keeps probing them: if no other member believed the
     /// report, no other would withdraw it.
     pub(super) reported: ProbeRotation,
@@ -158,9 +158,9 @@ pub(super) struct Suspicions {
 impl Suspicions {
     pub(super) fn new(now: Time) -> Self {
         Self {
-            open: BTreeMap::new(),
+            open: SortedMap::new(),
             suspects: ProbeRotation::default(),
-            refusing: BTreeSet::new(),
+            refusing: SortedSet::new(),
             reported: ProbeRotation::default(),
             last_helper: None,
             last_cleared_at: None,
@@ -251,7 +251,7 @@ impl Suspicions {
         let suspicion = Suspicion {
             number: prober.next_number(),
             burst: ProbeBurst { next_at: now, ..burst },
-            helpers: BTreeMap::new(),
+            helpers: SortedMap::new(),
             opened: now,
             until,
             patient_until,
@@ -414,7 +414,7 @@ impl Suspicions {
         roster: &Roster,
         rng: &mut Xoshiro256PlusPlus,
     ) -> Vec<Peer> {
-        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked: &BTreeMap::new() };
+        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked: &SortedMap::new() };
         search.find(count, rng).into_iter().filter_map(|id| roster.get(id)).map(|entry| *entry.peer).collect()
     }
 

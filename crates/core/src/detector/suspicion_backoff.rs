@@ -1,10 +1,10 @@
 //! When a member may be suspected again. Suspicions that others did not confirm delay the next ones.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::health::LocalHealth;
 use crate::membership::NodeId;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// After a suspicion that was not confirmed, the next one must wait this long for each point of the local health score.
@@ -28,7 +28,7 @@ struct SuspicionBackoff {
 /// Members that are not suspected again for a while, mostly because others reach them.
 #[derive(Debug)]
 pub(super) struct SuspicionBackoffs {
-    by_member: BTreeMap<NodeId, SuspicionBackoff>,
+    by_member: SortedMap<NodeId, SuspicionBackoff>,
     /// No suspicion of any member begins before this time. It is set after a suspicion that was not confirmed. The
     /// worse the local health score is, the later it is.
     not_before: Time,
@@ -36,7 +36,7 @@ pub(super) struct SuspicionBackoffs {
 
 impl SuspicionBackoffs {
     pub(super) const fn new(now: Time) -> Self {
-        Self { by_member: BTreeMap::new(), not_before: now }
+        Self { by_member: SortedMap::new(), not_before: now }
     }
 
     /// Whether a suspicion of the member may begin.

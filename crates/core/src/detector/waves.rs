@@ -1,12 +1,12 @@
 //! Remembers waves of latency: times in which the answers of a member came late, but came. When the link falls silent
 //! again, this member first waits as long as those answers took.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::link::LATE_ANSWERS_APART;
 use super::prober::AWAITED_FOR;
 use crate::membership::NodeId;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// A wave is over when no slow answer has come for this long. Only then is it learned: a member is often slow just
@@ -66,7 +66,7 @@ impl LinkWaves {
 
 /// The waves of latency on the links of this member.
 #[derive(Default, Debug)]
-pub(super) struct Waves(BTreeMap<NodeId, LinkWaves>);
+pub(super) struct Waves(SortedMap<NodeId, LinkWaves>);
 
 impl Waves {
     /// Notes an answer that took `rtt`. `is_late` if that is more than the timeout of its link.

@@ -1,11 +1,10 @@
 //! What other members have proved about themselves: their identities, keys and addresses.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::pair::PairKeys;
 use super::{Certified, IdentityName, PublicKeys, StartKeys, proof};
 use crate::membership::{NodeId, Peer};
 use crate::records::Owner;
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::Record;
 
@@ -35,8 +34,8 @@ pub(crate) struct Credential {
 /// The credentials of other members. One outlasts its member for as long as the tombstone does.
 #[derive(Default, Debug)]
 pub(crate) struct Credentials {
-    by_member: BTreeMap<NodeId, Credential>,
-    by_identity: BTreeMap<IdentityName, BTreeSet<NodeId>>,
+    by_member: SortedMap<NodeId, Credential>,
+    by_identity: SortedMap<IdentityName, SortedSet<NodeId>>,
 }
 
 impl Credential {
@@ -101,7 +100,7 @@ impl Credentials {
         ended
     }
 
-    pub(crate) fn by_identity(&self) -> impl Iterator<Item = (&IdentityName, &BTreeSet<NodeId>)> {
+    pub(crate) fn by_identity(&self) -> impl Iterator<Item = (&IdentityName, &SortedSet<NodeId>)> {
         self.by_identity.iter()
     }
 

@@ -1,11 +1,10 @@
 //! The proof of a record: the hash of its owner's whole set after that change, and the owner's signature.
 
-use std::collections::BTreeMap;
-
 use ring::digest::{Context, SHA256};
 
 use super::{IdentityName, PublicKeys, Purpose, Signature, StartKeys};
 use crate::records::{Key, Version};
+use crate::sorted_map::SortedMap;
 use crate::wire::{BodyRef, Proof, Record, RecordBody};
 
 /// The first 192 bits of SHA-256. A forger needs a second preimage: a collision would help only the owner.
@@ -16,7 +15,7 @@ const BRANCHES: u64 = 128;
 
 /// A hash tree of two levels over the live records of one owner.
 #[derive(Default, Debug)]
-pub(crate) struct SetHash(BTreeMap<u64, Branch>);
+pub(crate) struct SetHash(SortedMap<u64, Branch>);
 
 #[derive(Default, Debug)]
 struct Branch {

@@ -3,7 +3,6 @@
 //! A version counts unless a version that counts revokes its signer. So what is in force follows from the versions, and
 //! not from their order. Only if operators revoke each other is there no such answer, and the first one then stays.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::proof::hash;
@@ -11,6 +10,8 @@ use super::{
     AccessRules, Authorities, CLOCK_SKEW_MAX, Certified, ClusterRules, IdentityName, RULES_KEPT_MAX, RulesError,
     SignedRules,
 };
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::SortedSet;
 
 /// The most versions that are remembered although they are not in force. A revocation can bring one of them back.
 const RESERVE_MAX: usize = 8;
@@ -119,10 +120,10 @@ impl RuleBook {
     }
 
     /// The identities whose revocation does not count, because only revoked operators have signed it.
-    pub fn void_revocations(&self) -> BTreeSet<&IdentityName> {
+    pub fn void_revocations(&self) -> SortedSet<&IdentityName> {
         let revoked = self.reserve.iter().flat_map(|version| &version.rules.revoked);
         let void = revoked.filter(|(identity, until)| self.access.rules.revoked.get(identity) < Some(until));
-        let mut identities = BTreeSet::new();
+        let mut identities = SortedSet::new();
         identities.extend(void.map(|(identity, _)| identity));
         identities
     }
@@ -190,7 +191,7 @@ impl RuleBook {
 
     /// Puts the counting versions into force that no other one replaces. Returns whether the rules have changed.
     fn arrange(&mut self, SignerVerdicts { mut counting, revoked, .. }: SignerVerdicts) -> Result<bool, RulesError> {
-        counting.sort_by(|one, other| {
+        counting.sort_shared_by(|one, other| {
             (&one.signed.json, &one.signer.identity).cmp(&(&other.signed.json, &other.signer.identity))
         });
         let mut in_force = Vec::<Arc<RulesVersion>>::new();
@@ -204,7 +205,7 @@ impl RuleBook {
             return Err(RulesError::TooMany);
         }
         // A revoked operator cannot push the versions of others out.
-        reserve.sort_by_key(|version| std::cmp::Reverse(version.rules.signed_at_ms));
+        reserve.sort_shared_by_key(|version| std::cmp::Reverse(version.rules.signed_at_ms));
         reserve.extend(revoked);
         reserve.truncate(RESERVE_MAX);
         self.in_force = in_force;

@@ -17,13 +17,12 @@
 mod error;
 pub mod line;
 
-use std::collections::BTreeMap;
-
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub use self::error::DataDirError;
 use self::line::{FORMAT, StateFileContent, StateFileHeader, entry};
+use crate::sorted_map::SortedMap;
 
 /// The format of a file to which changes are appended. A version that reads only [`FORMAT`] refuses it, instead of
 /// bringing removed entries back.
@@ -56,7 +55,7 @@ pub enum JournalWrite {
 pub struct JournalText {
     bytes_max: u64,
     /// The line of each entry, by key.
-    lines: BTreeMap<Box<str>, Box<str>>,
+    lines: SortedMap<Box<str>, Box<str>>,
     lines_bytes: u64,
     /// The lines for the next commit.
     changes: Vec<Box<str>>,
@@ -80,7 +79,7 @@ impl JournalText {
     pub const fn new(bytes_max: u64) -> Self {
         Self {
             bytes_max,
-            lines: BTreeMap::new(),
+            lines: SortedMap::new(),
             lines_bytes: 0,
             changes: Vec::new(),
             has_failed: false,
@@ -197,7 +196,7 @@ fn replay<T: JournalEntry>(bytes: &[u8]) -> Result<StateFileContent<T>, u64> {
     }
     let bytes = if format == APPENDED_FORMAT { without_torn_line(bytes) } else { bytes };
     let lines: Vec<_> = line::lines(bytes).skip(header.is_some().into()).collect();
-    let mut entries = BTreeMap::new();
+    let mut entries = SortedMap::new();
     let mut damaged = 0;
     for (index, line) in lines.iter().enumerate() {
         if let Some(entry) = entry::<T>(line) {

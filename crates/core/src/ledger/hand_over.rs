@@ -1,10 +1,9 @@
 //! Keeps an entry listed between the loss of the agent that serves it and the arrival of another replica.
 
-use std::collections::BTreeSet;
-
 use super::{IdHistory, Ledger, Replica};
 use crate::effect::GoneReason;
 use crate::records::shared::SharedId;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
 /// One entry that is listed although no agent serves it.
@@ -18,8 +17,8 @@ pub(super) struct HandOver {
 /// All hand-overs that are under way.
 #[derive(Default, Debug)]
 pub(super) struct HandOvers {
-    deadlines: BTreeSet<(Time, SharedId)>,
-    ids: BTreeSet<SharedId>,
+    deadlines: SortedSet<(Time, SharedId)>,
+    ids: SortedSet<SharedId>,
     rules_hash: u64,
     has_new_rules: bool,
 }

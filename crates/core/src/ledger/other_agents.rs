@@ -1,9 +1,7 @@
 //! The other agents: which statements they publish, and which agents are the keepers of all statements.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
-
 use crate::membership::NodeId;
+use crate::sorted_map::{Entry, SortedMap, SortedSet};
 
 /// How many agents publish each statement.
 pub const KEEPERS: usize = 3;
@@ -12,13 +10,13 @@ pub const KEEPERS: usize = 3;
 #[derive(Default, Debug)]
 pub struct OtherAgents {
     /// The agents that publish a header, each with whether it lacks a data directory. Keepers come first.
-    by_preference: BTreeSet<(bool, NodeId)>,
+    by_preference: SortedSet<(bool, NodeId)>,
     /// The members that are listed and not reachable.
-    silent: BTreeSet<NodeId>,
+    silent: SortedSet<NodeId>,
     /// The digests of the statements on each page.
-    pages: BTreeMap<(NodeId, u16), Vec<u64>>,
+    pages: SortedMap<(NodeId, u16), Vec<u64>>,
     /// On how many pages each digest is.
-    listings: BTreeMap<u64, usize>,
+    listings: SortedMap<u64, usize>,
 }
 
 impl OtherAgents {

@@ -1,6 +1,5 @@
 //! The replicas of shared instances that a member knows: each is one agent's record of a registration.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use super::LedgerBounds;
@@ -12,6 +11,7 @@ use crate::records::shared::Retention;
 use crate::records::shared::metadata::{GUARDED, HOLDER_ONLY, needs_second_opinion};
 use crate::records::shared::{SessionKey, SharedId};
 use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 
 /// One agent's record of a registration.
@@ -139,11 +139,11 @@ impl Replica {
 /// All known replicas by id, with indexes.
 #[derive(Default, Debug)]
 pub struct ReplicaTable {
-    by_id: BTreeMap<SharedId, Vec<Replica>>,
+    by_id: SortedMap<SharedId, Vec<Replica>>,
     /// Without the replicas that have departed.
     by_holder: IdIndex<NodeId>,
     by_session: IdIndex<SessionKey>,
-    with_departed: BTreeSet<SharedId>,
+    with_departed: SortedSet<SharedId>,
 }
 
 impl ReplicaTable {
@@ -173,7 +173,7 @@ impl ReplicaTable {
     }
 
     /// The ids that have a replica which has departed.
-    pub(super) const fn with_departed(&self) -> &BTreeSet<SharedId> {
+    pub(super) const fn with_departed(&self) -> &SortedSet<SharedId> {
         &self.with_departed
     }
 
@@ -205,11 +205,11 @@ impl ReplicaTable {
 
 /// Some ids for each key.
 #[derive(Debug)]
-pub(super) struct IdIndex<K>(BTreeSet<(K, Option<SharedId>)>);
+pub(super) struct IdIndex<K>(SortedSet<(K, Option<SharedId>)>);
 
 impl<K> Default for IdIndex<K> {
     fn default() -> Self {
-        Self(BTreeSet::new())
+        Self(SortedSet::new())
     }
 }
 

@@ -1,6 +1,5 @@
 //! Rewrites the reports of a node, so that a view has one replica of each shared instance: the one that counts.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::hand_over::HandOver;
@@ -10,6 +9,7 @@ use crate::effect::{Event, GoneReason, Report};
 use crate::membership::{MemberState, NodeId};
 use crate::records::shared::SharedId;
 use crate::records::{Instance, Key, PackedInstance};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 
 /// The most ids for which an agent remembers a replica with a lease that has vanished with its holder.
@@ -18,12 +18,12 @@ const DEPARTED_IDS_MAX: usize = 100_000;
 /// What the view was told, and where that may be outdated.
 #[derive(Default, Debug)]
 pub(super) struct Showing {
-    shown: BTreeMap<SharedId, ShownReplica>,
+    shown: SortedMap<SharedId, ShownReplica>,
     /// See [`Ledger::decisions`].
     decisions: u64,
-    changed: BTreeSet<SharedId>,
+    changed: SortedSet<SharedId>,
     /// When the maintenance of an id ends by itself.
-    maintenance_ends: BTreeSet<(Time, SharedId)>,
+    maintenance_ends: SortedSet<(Time, SharedId)>,
 }
 
 #[derive(Clone, Debug)]

@@ -1,6 +1,5 @@
 //! The statements that a member knows, by their place.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use super::merge::IdHistory;
@@ -8,6 +7,7 @@ use super::replicas::{IdIndex, Replica};
 use crate::collect::CollectTree as _;
 use crate::records::shared::{Claim, RankedStatement, Retention, StatementSlot};
 use crate::records::shared::{SessionKey, SharedId};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 
 /// A statement, with its times by this member's monotonic clock.
@@ -88,9 +88,9 @@ impl StatementClass {
 /// The statements by their place.
 #[derive(Default, Debug)]
 pub struct StatementStore {
-    by_slot: BTreeMap<StatementSlot, Box<KeptStatement>>,
+    by_slot: SortedMap<StatementSlot, Box<KeptStatement>>,
     /// The lengths that removed prefixes have had. An id is looked up with each of them.
-    prefix_lengths: BTreeSet<usize>,
+    prefix_lengths: SortedSet<usize>,
     /// The ids that a statement places in a session.
     by_session: IdIndex<SessionKey>,
     units: [usize; StatementClass::COUNT],
@@ -137,7 +137,7 @@ impl StatementStore {
         }
         let mut statements: Vec<_> = self.about(id.clone()).collect();
         let stated = statements.iter().filter_map(|one| stated_session(one));
-        let sessions: BTreeSet<_> = replicas.iter().filter_map(Replica::session).chain(stated).collect_tree();
+        let sessions: SortedSet<_> = replicas.iter().filter_map(Replica::session).chain(stated).collect_tree();
         statements.extend(sessions.into_iter().flat_map(|session| self.about(session.subject())));
         let prefixes = self.prefix_lengths.iter().filter_map(|bytes| id.cut(*bytes));
         statements

@@ -2,7 +2,7 @@
 //! addresses of reported members that have not answered yet. Each is asked a few times and then given up for a while.
 //! Seeds and remembered addresses are tried for ever, at a limited rate. The node decides what follows from an answer.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
 use super::lost_address::LostAddress;
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 
 /// Limit on addresses that are asked at once. Further addresses are asked when other members report them again.
@@ -80,21 +81,21 @@ pub(crate) struct Contacts {
     /// Whether a seed is no address of this member. Each input asks for that.
     has_seeds: bool,
     /// Addresses that turned out to be those of this member itself.
-    own_addrs: BTreeSet<SocketAddr>,
+    own_addrs: SortedSet<SocketAddr>,
     /// The seeds at which a member has answered that advertises another address.
-    aliases: BTreeSet<SocketAddr>,
+    aliases: SortedSet<SocketAddr>,
     remembered: VecDeque<LostAddress>,
     /// Like `remembered`, for members that are known to have ended.
     ended: VecDeque<LostAddress>,
     /// The seeds that this member does not reach.
-    lost_seeds: BTreeMap<SocketAddr, LostAddress>,
+    lost_seeds: SortedMap<SocketAddr, LostAddress>,
     /// The value of [`PresentMembers::revision`] when present members were last removed from `remembered` and `ended`.
     remembered_revision: Option<u64>,
     retries: u64,
     /// The index of the seed that was retried last.
     retried_seed: usize,
-    pending: BTreeMap<SocketAddr, PendingHello>,
-    silent: BTreeMap<SocketAddr, UnansweredHello>,
+    pending: SortedMap<SocketAddr, PendingHello>,
+    silent: SortedMap<SocketAddr, UnansweredHello>,
     seeds_at: Time,
     seeds_again_after: Duration,
     /// How often all seeds were tried since another member was last present.
@@ -123,16 +124,16 @@ impl Contacts {
         Self {
             seeds: Vec::new(),
             has_seeds: false,
-            own_addrs: BTreeSet::from([own]),
-            aliases: BTreeSet::new(),
+            own_addrs: SortedSet::from_iter([own]),
+            aliases: SortedSet::new(),
             remembered: VecDeque::new(),
             ended: VecDeque::new(),
-            lost_seeds: BTreeMap::new(),
+            lost_seeds: SortedMap::new(),
             remembered_revision: None,
             retries: 0,
             retried_seed: 0,
-            pending: BTreeMap::new(),
-            silent: BTreeMap::new(),
+            pending: SortedMap::new(),
+            silent: SortedMap::new(),
             seeds_at: now,
             seeds_again_after: SEEDS_AGAIN_AFTER_MIN,
             seed_rounds: 0,

@@ -1,7 +1,6 @@
 //! The list of members: every member by its id, the ring of the present ones, and the tombstones of those that are gone
 //! for good. Other modules decide which state a member is in.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -19,6 +18,7 @@ use crate::membership::tombstones::MemberTombstones;
 pub use crate::membership::tombstones::{MEMBER_TOMBSTONE_KEPT, MEMBER_TOMBSTONES_MAX};
 use crate::membership::{Generation, Member, MemberState, NodeId, Peer};
 use crate::records::MemberRecord;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
 /// Limit on known members, in any state. Further members are not added.
@@ -37,7 +37,7 @@ pub(crate) struct Roster {
     /// The reachable and the suspected members. Only these members pass gossip on.
     reachable_ring: Ring,
     /// The members that are down or have left.
-    absent: BTreeSet<NodeId>,
+    absent: SortedSet<NodeId>,
     /// Counts the changes that `revision()` describes.
     revision: u64,
     /// All members, sorted by the hash of the address and then by id.
@@ -85,7 +85,7 @@ impl Roster {
             entries: IdMap::new(),
             present: Ring::new(position(me)),
             reachable_ring: Ring::new(position(me)),
-            absent: BTreeSet::new(),
+            absent: SortedSet::new(),
             revision: 0,
             by_addr: PlaceOrder::new(),
             names: NameHashes::default(),
@@ -451,6 +451,8 @@ impl Roster {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use std::collections::BTreeMap;
 
     use proptest::prelude::*;

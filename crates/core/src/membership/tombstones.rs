@@ -1,9 +1,9 @@
 //! Tombstones of members: which generations are gone for good and cannot return.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::membership::{Generation, NodeId};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 
 /// Limit on tombstones of members. The oldest is removed first.
@@ -23,8 +23,8 @@ struct MemberTombstone {
 /// The tombstones of all members that are gone for good.
 #[derive(Default, Debug)]
 pub(super) struct MemberTombstones {
-    by_member: BTreeMap<NodeId, MemberTombstone>,
-    by_age: BTreeSet<(Time, NodeId)>,
+    by_member: SortedMap<NodeId, MemberTombstone>,
+    by_age: SortedSet<(Time, NodeId)>,
 }
 
 impl MemberTombstones {

@@ -1,10 +1,10 @@
 //! The publishers that are out of reach or have ended. Their last messages may have reached no member, so subscribers
 //! are told. One that is only cut off goes on publishing, so they are told again when its start is over for certain.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::SenderId;
 
@@ -31,7 +31,7 @@ pub(crate) enum SenderStanding {
 }
 
 #[derive(Default, Debug)]
-pub(crate) struct SenderAbsences(BTreeMap<SenderId, SenderAbsence>);
+pub(crate) struct SenderAbsences(SortedMap<SenderId, SenderAbsence>);
 
 #[derive(Debug)]
 struct SenderAbsence {

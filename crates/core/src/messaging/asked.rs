@@ -1,7 +1,6 @@
 //! The open queries of this member. It asks each member itself, and fetches a long answer part by part. So each
 //! datagram that comes back follows one that went out, and the pace of the requests limits that of the answers.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use bytes::Bytes;
 
 use super::{AnswerError, HandlerReply, OutgoingQuery};
 use crate::membership::NodeId;
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::{MessagingSection, ReplyPart, SenderId};
 
@@ -21,10 +21,10 @@ const REPEAT_WHILE_WORKING: Duration = Duration::from_secs(1);
 
 #[derive(Default, Debug)]
 pub(crate) struct AskedQueries {
-    open: BTreeMap<u64, OpenQuery>,
-    deadlines: BTreeSet<(Time, u64)>,
+    open: SortedMap<u64, OpenQuery>,
+    deadlines: SortedSet<(Time, u64)>,
     /// When each awaited member gets its next request, with the number of the query.
-    requests: BTreeSet<(Time, u64, NodeId)>,
+    requests: SortedSet<(Time, u64, NodeId)>,
 }
 
 #[derive(Debug)]
@@ -32,7 +32,7 @@ struct OpenQuery {
     topic: Arc<str>,
     data: Bytes,
     deadline: Time,
-    awaited: BTreeMap<NodeId, AwaitedAnswer>,
+    awaited: SortedMap<NodeId, AwaitedAnswer>,
 }
 
 #[derive(Debug)]

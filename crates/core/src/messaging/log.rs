@@ -1,13 +1,14 @@
 //! The messages of one start of one sender: those that were delivered and are kept, and those that wait for an earlier
 //! one.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::MessageSender;
 use super::limits::{MESSAGE_OVERHEAD_BYTES, MessageRetention};
 use crate::identity::{Certified, PublicKeys};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{GAPS_NAMED_MAX, LogPosition, SenderId, SentMessage};
 
@@ -54,7 +55,7 @@ pub(crate) struct MessageLog {
     /// The message at `position`. It outlasts its retention, so that a member which lacks it learns what it has lost.
     head: Option<HeldMessage>,
     kept: VecDeque<HeldMessage>,
-    waiting: BTreeMap<u64, HeldMessage>,
+    waiting: SortedMap<u64, HeldMessage>,
     /// Whether a message from after this member's start has come up. All later ones count then, whatever their age.
     has_begun: bool,
     /// The sender has said that it keeps no message up to this number.
@@ -86,7 +87,7 @@ impl MessageLog {
             position: 0,
             head: None,
             kept: VecDeque::new(),
-            waiting: BTreeMap::new(),
+            waiting: SortedMap::new(),
             has_begun: false,
             dropped_up_to: 0,
             changed_at: now,

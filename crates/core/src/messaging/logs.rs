@@ -1,16 +1,17 @@
 //! The logs of all senders, within their common bounds of time and size.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::ops::RangeBounds;
 
 use super::limits::MESSAGE_SENDERS_MAX;
 use super::log::{HeldMessage, LogMoment, LogStep, MessageLog};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::wire::SenderId;
 
 #[derive(Default, Debug)]
 pub(crate) struct MessageLogs {
-    by_sender: BTreeMap<SenderId, MessageLog>,
-    with_gaps: BTreeSet<SenderId>,
+    by_sender: SortedMap<SenderId, MessageLog>,
+    with_gaps: SortedSet<SenderId>,
     /// The messages of this member have a bound of their own, so that other senders cannot push them out.
     own: KeptOrder,
     others: KeptOrder,
@@ -45,7 +46,7 @@ impl MessageLogs {
         self.by_sender.len() < MESSAGE_SENDERS_MAX
     }
 
-    pub(crate) const fn with_gaps(&self) -> &BTreeSet<SenderId> {
+    pub(crate) const fn with_gaps(&self) -> &SortedSet<SenderId> {
         &self.with_gaps
     }
 
@@ -107,7 +108,7 @@ impl MessageLogs {
 }
 
 impl KeptOrder {
-    fn shorten(&mut self, logs: &mut BTreeMap<SenderId, MessageLog>, bytes_max: usize, at: LogMoment) {
+    fn shorten(&mut self, logs: &mut SortedMap<SenderId, MessageLog>, bytes_max: usize, at: LogMoment) {
         while let Some(log) = self.senders.front().and_then(|sender| logs.get_mut(sender)) {
             let is_recent = log.oldest_kept().is_some_and(|oldest| oldest.age(at.now) <= at.retention.kept_for);
             if is_recent && self.bytes <= bytes_max {

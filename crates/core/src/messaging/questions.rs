@@ -1,10 +1,10 @@
 //! The queries of other members, with the replies. A repeated query gets the same reply, and runs no handler again.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::limits::{KEPT_ANSWERS_BYTES_MAX, QUESTIONS_MAX};
 use super::{HandlerReply, QuestionId};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::SenderId;
 
@@ -20,15 +20,15 @@ const ANSWER_DROPPED: &str = "its answer is no longer kept";
 #[derive(Default, Debug)]
 pub(crate) struct Questions {
     /// Each query with its end, and the reply once there is one.
-    by_id: BTreeMap<QuestionId, (Time, Option<HandlerReply>)>,
-    by_end: BTreeSet<(Time, QuestionId)>,
+    by_id: SortedMap<QuestionId, (Time, Option<HandlerReply>)>,
+    by_end: SortedSet<(Time, QuestionId)>,
     /// The replies with data, in the order in which they came, and their size.
-    answers: BTreeMap<u64, QuestionId>,
+    answers: SortedMap<u64, QuestionId>,
     answer_bytes: usize,
     answers_added: u64,
     /// For each asker, the highest number among its forgotten queries, and when that was forgotten. After a pause, a
     /// repeat can come however late, and must not pass for a new query.
-    forgotten: BTreeMap<SenderId, (u64, Time)>,
+    forgotten: SortedMap<SenderId, (u64, Time)>,
 }
 
 impl Questions {

@@ -1,6 +1,5 @@
 //! Limits on what other processes can make this member do.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use super::own::records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND};
@@ -8,6 +7,7 @@ use crate::effect::Warning;
 use crate::membership::NodeId;
 use crate::membership::roster::Roster;
 use crate::rate_limit::{TokenBucket, WarningLimiter};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// Rate limit, per second, on the record changes that are accepted from one other member through gossip. It is twice
@@ -44,7 +44,7 @@ pub(super) struct InputLimits {
     /// Which warnings the operator got, and when.
     warnings: WarningLimiter,
     /// Rate limits on the record changes of other members, for those that made changes lately.
-    changes: BTreeMap<NodeId, TokenBucket>,
+    changes: SortedMap<NodeId, TokenBucket>,
     /// How many entries `changes` had after its last cleanup.
     changes_cleaned_len: usize,
     /// How many more status updates may be disputed while the present input is handled.
@@ -58,7 +58,7 @@ impl InputLimits {
             refusals: TokenBucket::new(REFUSALS_PER_SECOND, REFUSALS_PER_SECOND, now),
             address_checks: TokenBucket::new(ADDRESS_CHECKS_PER_SECOND, ADDRESS_CHECKS_PER_SECOND, now),
             warnings: WarningLimiter::default(),
-            changes: BTreeMap::new(),
+            changes: SortedMap::new(),
             changes_cleaned_len: 0,
             disputes_left: 0,
         }

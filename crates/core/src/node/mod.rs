@@ -43,6 +43,7 @@ use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::interner::Interner;
 use crate::records::table::{RecordTable, TOMBSTONE_KEPT};
 use crate::records::{Key, Owner, Version};
+use crate::shared_sort::SharedSort as _;
 use crate::time::Time;
 use crate::wire::WIRE_OLDEST;
 
@@ -364,7 +365,7 @@ impl Node {
     pub fn live_members(&self) -> Vec<Peer> {
         let reachable = self.roster.present().filter(|entry| entry.state != MemberState::Unreachable);
         let mut members: Vec<_> = reachable.map(|entry| *entry.peer).chain([self.peer()]).collect();
-        members.sort_by_key(|peer| peer.id);
+        members.sort_shared_by_key(|peer| peer.id);
         members
     }
 
@@ -382,7 +383,7 @@ impl Node {
     /// The present members, the unreachable ones and this node included, in order of their ids.
     pub fn present_members(&self) -> Vec<Peer> {
         let mut members: Vec<_> = self.roster.present().map(|entry| *entry.peer).chain([self.peer()]).collect();
-        members.sort_by_key(|peer| peer.id);
+        members.sort_shared_by_key(|peer| peer.id);
         members
     }
 

@@ -1,17 +1,17 @@
 //! A time for each of many keys. Finding the next one does not walk them all.
 
-use std::collections::{BTreeMap, BTreeSet};
+use crate::sorted_map::{SortedMap, SortedSet};
 
 /// Deadlines by key.
 #[derive(Debug)]
 pub struct DeadlineIndex<K, T> {
-    by_key: BTreeMap<K, T>,
-    in_order: BTreeSet<(T, K)>,
+    by_key: SortedMap<K, T>,
+    in_order: SortedSet<(T, K)>,
 }
 
 impl<K, T> Default for DeadlineIndex<K, T> {
     fn default() -> Self {
-        Self { by_key: BTreeMap::new(), in_order: BTreeSet::new() }
+        Self { by_key: SortedMap::new(), in_order: SortedSet::new() }
     }
 }
 

@@ -1,21 +1,21 @@
 //! What a member knows of the agents of its cluster: whether there are any, and whether one of them has put the
 //! member's machine into maintenance.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::{Maintenance, OwnInstances};
 use crate::membership::NodeId;
 use crate::records::shared::AgentNotice;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 #[derive(Default, Debug)]
 pub(super) struct KnownAgents {
     /// With the [`AgentNotice::ends`] of each.
-    present: BTreeMap<NodeId, u8>,
+    present: SortedMap<NodeId, u8>,
     /// By the name of the agent, which outlasts its id.
-    orders: BTreeMap<Arc<str>, MachineOrder>,
+    orders: SortedMap<Arc<str>, MachineOrder>,
     /// Whether this member is an agent itself.
     is_agent: bool,
     ignores_orders: bool,

@@ -21,7 +21,6 @@ mod queue;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -40,6 +39,7 @@ use self::budget::InstanceBudget;
 use self::published::MemberCondition;
 use crate::membership::{NodeId, Peer};
 use crate::records::{Instance, Key};
+use crate::sorted_map::SortedMap;
 use crate::time::{ClockReading, Time};
 use crate::view::ViewReader;
 
@@ -52,9 +52,9 @@ pub struct OwnInstances {
     clock: ClockReading,
     member: MemberCondition,
     agents: machine::KnownAgents,
-    table: BTreeMap<Key, OwnInstance>,
+    table: SortedMap<Key, OwnInstance>,
     /// The operator's changes that wait for the next registration of their id.
-    unused_changes: BTreeMap<Key, OperatorChanges>,
+    unused_changes: SortedMap<Key, OperatorChanges>,
     /// When each maintenance ends by itself. [`Key::MEMBER`] stands for that of the member.
     maintenance_ends: DeadlineIndex<Key, Time>,
     publishing: publishing::Publishing,
@@ -68,8 +68,8 @@ impl OwnInstances {
             clock: ClockReading::default(),
             member: MemberCondition::new(me, view),
             agents: machine::KnownAgents::default(),
-            table: BTreeMap::new(),
-            unused_changes: BTreeMap::new(),
+            table: SortedMap::new(),
+            unused_changes: SortedMap::new(),
             maintenance_ends: DeadlineIndex::default(),
             publishing: publishing::Publishing::default(),
             budget: None,

@@ -1,6 +1,5 @@
 //! Gives the node the records that have changed, and takes its answers.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use super::queue::PublicationQueue;
 use super::{OwnInstance, OwnInstances};
 use crate::effect::{Input, InputError};
 use crate::records::{Instance, Key};
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
 /// The most changes of each kind that a member makes in one turn. It answers no probe meanwhile.
@@ -28,7 +28,7 @@ pub(super) struct Publishing {
     /// The inputs that have no result yet. `None` is a withdrawal.
     in_flight: Vec<(Key, Option<Arc<Instance>>)>,
     /// The ids that have changed since those inputs were taken.
-    overtaken: BTreeSet<Key>,
+    overtaken: SortedSet<Key>,
     refused: DeadlineIndex<Key, Time>,
     /// The number of instances whose record the node has.
     at_node_len: usize,

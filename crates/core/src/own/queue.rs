@@ -1,9 +1,9 @@
 //! The changes that wait for the node's rate limit, the oldest first. A key has one place, however often it changes.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::effect::InputError;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// How long all changes wait after the node has refused one for its rate limit.
@@ -11,15 +11,15 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub(crate) struct PublicationQueue<K, V> {
-    in_order: BTreeMap<u64, K>,
-    by_key: BTreeMap<K, (u64, V)>,
+    in_order: SortedMap<u64, K>,
+    by_key: SortedMap<K, (u64, V)>,
     next_place: u64,
     retry_at: Time,
 }
 
 impl<K, V> Default for PublicationQueue<K, V> {
     fn default() -> Self {
-        Self { in_order: BTreeMap::new(), by_key: BTreeMap::new(), next_place: 0, retry_at: Time::ZERO }
+        Self { in_order: SortedMap::new(), by_key: SortedMap::new(), next_place: 0, retry_at: Time::ZERO }
     }
 }
 

@@ -2,7 +2,6 @@
 //! the cost depends on how much differs. Rumors are repeated only a few times; anti-entropy is what makes all views
 //! equal in the end.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rand::RngExt;
@@ -11,6 +10,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 use crate::membership::NodeId;
 use crate::records::batch::BULK_MIN;
 use crate::records::table::{RecordTable, record_bytes};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest, OwnerDigest};
 
@@ -84,7 +84,7 @@ pub(crate) struct AntiEntropy {
     partner: Option<NodeId>,
     /// The partners since the last exchange that brought something. Agreement with any member shortens `pause`, so
     /// that pause alone would not slow down the neighbours of a member that keeps differing.
-    futile: BTreeMap<NodeId, PartnerBackoff>,
+    futile: SortedMap<NodeId, PartnerBackoff>,
 }
 
 #[derive(Debug)]
@@ -103,7 +103,7 @@ impl AntiEntropy {
             pause: PAUSE_MIN,
             backstop_at,
             partner: None,
-            futile: BTreeMap::new(),
+            futile: SortedMap::new(),
         }
     }
 
@@ -239,11 +239,11 @@ pub(crate) struct Exchange {
 pub(crate) fn plan_exchange(
     table: &RecordTable,
     theirs: &[OwnerDigest],
-    buckets: &BTreeSet<u8>,
+    buckets: &SortedSet<u8>,
     salt: u64,
     is_welcome: impl Fn(&OwnerDigest) -> bool,
 ) -> Exchange {
-    let theirs: BTreeMap<_, _> = theirs.iter().map(|digest| (digest.owner.id, digest)).collect();
+    let theirs: SortedMap<_, _> = theirs.iter().map(|digest| (digest.owner.id, digest)).collect();
     let mut exchange = Exchange::default();
     let mut room = DELTA_BYTES_MAX;
     let mut give = |exchange: &mut Exchange, id, epoch, since, whole| {
@@ -424,7 +424,7 @@ mod tests {
     fn each_side_sends_only_what_the_other_lacks() {
         let ours = table(&[(1, 1), (1, 2), (2, 1), (3, 1)]);
         let theirs = table(&[(1, 1), (2, 1), (2, 2), (4, 1)]);
-        let all: BTreeSet<_> = (0..=255).collect();
+        let all: SortedSet<_> = (0..=255).collect();
         let found = plan_exchange(&ours, &theirs.digests(0, |_| true), &all, 0, |_| true);
         let wants: Vec<_> = found.want.iter().map(|want| (want.id.0, want.since)).collect();
         assert_eq!(wants, [(2, 1), (4, 0)]);
@@ -436,7 +436,7 @@ mod tests {
     fn bulk_is_requested_but_not_sent_unasked() {
         let many: Vec<_> = (1..=BULK_MIN).map(|version| (1, version)).collect();
         let (ahead, behind) = (table(&many), table(&[]));
-        let all: BTreeSet<_> = (0..=255).collect();
+        let all: SortedSet<_> = (0..=255).collect();
         assert!(plan_exchange(&ahead, &behind.digests(0, |_| true), &all, 0, |_| true).give.is_empty());
         assert_eq!(plan_exchange(&behind, &ahead.digests(0, |_| true), &all, 0, |_| true).want.len(), 1);
     }
@@ -446,7 +446,7 @@ mod tests {
         let ours = table(&[(1, 1), (1, 2)]);
         let mut theirs = table(&[(1, 2)]);
         theirs.complete(Owner { id: NodeId(1), epoch: 1 }, 2);
-        let all: BTreeSet<_> = (0..=255).collect();
+        let all: SortedSet<_> = (0..=255).collect();
         let found = plan_exchange(&ours, &theirs.digests(0, |_| true), &all, 0, |_| true);
         assert!(found.want.is_empty() && found.give.is_empty());
         assert_eq!(found.disputed, [DeltaRequest { id: NodeId(1), epoch: 1, since: 0, whole: true }]);
@@ -455,7 +455,7 @@ mod tests {
     #[test]
     fn an_owner_that_is_not_welcome_is_not_asked_for() {
         let theirs = table(&[(4, 1)]);
-        let found = plan_exchange(&RecordTable::new(), &theirs.digests(0, |_| true), &BTreeSet::new(), 0, |_| false);
+        let found = plan_exchange(&RecordTable::new(), &theirs.digests(0, |_| true), &SortedSet::new(), 0, |_| false);
         assert!(found.want.is_empty());
     }
 }

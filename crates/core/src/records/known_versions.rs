@@ -1,8 +1,7 @@
 //! Which versions of an owner this node knows: all up to the watermark, and some above it.
 
-use std::collections::BTreeSet;
-
 use crate::records::Version;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
 /// The most versions above a missing one that are remembered individually. If more arrive, the watermark can move past
@@ -21,7 +20,7 @@ pub(super) struct KnownVersions {
 #[derive(Clone, PartialEq, Debug)]
 struct Gap {
     /// The known versions above the watermark; never empty.
-    above: BTreeSet<Version>,
+    above: SortedSet<Version>,
     since: Time,
 }
 
@@ -55,7 +54,7 @@ impl KnownVersions {
             self.watermark = version;
             return;
         }
-        let gap = self.gap.get_or_insert_with(|| Box::new(Gap { above: BTreeSet::new(), since: now }));
+        let gap = self.gap.get_or_insert_with(|| Box::new(Gap { above: SortedSet::new(), since: now }));
         if gap.above.len() < VERSIONS_ABOVE_GAP_MAX {
             gap.above.insert(version);
         }

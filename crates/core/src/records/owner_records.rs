@@ -2,7 +2,6 @@
 //! same records.
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,7 @@ use super::record_list::RecordList;
 use crate::membership::{Epoch, NodeId};
 use crate::records::stored::{StoredBody, StoredRecord};
 use crate::records::{Key, Owner, Version};
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 use crate::wire::{Delta, OwnerDigest, Proof, Record, RecordBody};
 
@@ -170,7 +170,7 @@ impl OwnerRecords {
     /// withdrawn them. Returns the live ones among them.
     pub(super) fn remove_missing(&mut self, whole: &Delta) -> Vec<Arc<StoredRecord>> {
         // Nearly every record is found by its version, which is far cheaper than by its key.
-        let keys = LazyCell::new(|| whole.records.iter().map(|record| &record.key).collect::<BTreeSet<_>>());
+        let keys = LazyCell::new(|| whole.records.iter().map(|record| &record.key).collect::<SortedSet<_>>());
         let is_listed = |held: &StoredRecord| {
             let same_version = whole.records.binary_search_by_key(&held.version, |record| record.version);
             same_version.is_ok_and(|index| whole.records[index].key == held.key) || keys.contains(&held.key)

@@ -1,7 +1,7 @@
 //! Rumors: what is new here is sent at once, repeated a limited number of times on other datagrams, and then forgotten.
 //! This module does not know what a rumor says, nor how datagrams are built.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -9,6 +9,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use crate::id_map::grow;
 use crate::membership::{Generation, NodeId};
 use crate::records::{Key, Owner};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// The most rumors remembered at once. Further ones are still sent at once, but are neither repeated nor recognised
@@ -80,7 +81,7 @@ pub(crate) struct Rumors<S> {
     /// The rumors to be sent at the next flush. The key is the subject and the end of the part of the ring to which
     /// this node passes the rumor on; the value is whether the rumor is new here. A subject that changes again while it
     /// waits is sent once.
-    due: BTreeMap<(S, u64), bool>,
+    due: SortedMap<(S, u64), bool>,
     repeats: VecDeque<u32>,
 }
 
@@ -91,7 +92,7 @@ impl<S> Default for Rumors<S> {
             free: Vec::new(),
             order: Vec::new(),
             by_age: VecDeque::new(),
-            due: BTreeMap::new(),
+            due: SortedMap::new(),
             repeats: VecDeque::new(),
         }
     }
@@ -163,7 +164,7 @@ impl<S: RumorSubject> Rumors<S> {
     pub(crate) fn take_due(&mut self, is_due: impl Fn(&S) -> bool) -> Vec<DueRumor<S>> {
         let (due, later) = std::mem::take(&mut self.due).into_iter().partition(|((subject, _), _)| is_due(subject));
         self.due = later;
-        BTreeMap::into_iter(due).map(|((subject, until), is_new)| DueRumor { subject, until, is_new }).collect()
+        SortedMap::into_iter(due).map(|((subject, until), is_new)| DueRumor { subject, until, is_new }).collect()
     }
 
     /// Offers waiting rumors for a datagram that is sent anyway. `fill` returns whether it added the rumor.

@@ -2,12 +2,12 @@
 //! They matter only if the tree fails, but are two of every three datagrams. So they leave after the copies along the
 //! tree, and those of changes that follow each other closely travel together.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::rumors::DueRumor;
 use super::{Key, Owner};
 use crate::rate_limit::TokenBucket;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
 /// How long the spare copies of a single change wait. The tree reaches a data centre in this time. Members that share
@@ -33,7 +33,7 @@ const WAITING_MAX: usize = 32;
 #[derive(Debug)]
 pub(crate) struct SpareCopies {
     single_sends: TokenBucket,
-    waiting: BTreeSet<(Owner, Key)>,
+    waiting: SortedSet<(Owner, Key)>,
     /// When the waiting copies are sent because one of them is that of a single change.
     head_start_ends: Option<Time>,
     collected_since: Option<Time>,
@@ -42,7 +42,7 @@ pub(crate) struct SpareCopies {
 impl SpareCopies {
     pub(crate) fn new(now: Time) -> Self {
         let single_sends = TokenBucket::new(SINGLE_SENDS_PER_SECOND, SINGLE_SENDS_AT_ONCE, now);
-        Self { single_sends, waiting: BTreeSet::new(), head_start_ends: None, collected_since: None }
+        Self { single_sends, waiting: SortedSet::new(), head_start_ends: None, collected_since: None }
     }
 
     /// When the copies must be sent at the latest.

@@ -7,7 +7,6 @@
 //! Tombstones are deleted after a while, and the **floor** is the highest version of a deleted one. A member that asks
 //! for the changes since a version below the floor gets the complete set of the owner instead.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +20,7 @@ use crate::membership::{Epoch, NodeId};
 use crate::records::interner::Interner;
 use crate::records::stored::{StoredBody, StoredRecord};
 use crate::records::{Key, Owner, PackedInstance, RecordContent, Version};
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 use crate::wire::{BodyRef, Delta, OwnerDigest, Proof, Record, RecordBody, content_hash, decode_content};
 
@@ -65,7 +65,7 @@ pub(crate) struct RecordTable {
     /// The number of all records, tombstones included.
     records: usize,
     /// Owners with a missing version below their highest known one.
-    gapped: BTreeSet<NodeId>,
+    gapped: SortedSet<NodeId>,
     /// No tombstone is older than this. `None` if there are no tombstones.
     oldest_tombstone: Option<Time>,
     /// The interner through which this table shares equal records with other nodes. Outside of `Node::handle_sharing`
@@ -95,7 +95,7 @@ impl RecordTable {
             buckets: Box::new([0; BUCKETS]),
             counted: LiveTotals::default(),
             records: 0,
-            gapped: BTreeSet::new(),
+            gapped: SortedSet::new(),
             oldest_tombstone: None,
             interner: Interner::default(),
         }

@@ -1,11 +1,11 @@
 //! Doubts: members that foca holds as suspect or down while the view holds them as reachable. This module decides when
 //! each is confirmed next, and when the group is told.
 
-use std::collections::BTreeMap;
-
 use super::PERIOD;
 use crate::membership::NodeId;
 use crate::rate_limit::TokenBucket;
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// Rate limit, per second, on the confirmations that foca causes. A member that is cut off doubts its whole group.
@@ -16,7 +16,7 @@ const CONFIRMATIONS_AT_ONCE: u32 = 8;
 /// The doubts of one member.
 #[derive(Debug)]
 pub(super) struct Doubts {
-    by_member: BTreeMap<NodeId, Doubt>,
+    by_member: SortedMap<NodeId, Doubt>,
     limit: TokenBucket,
 }
 
@@ -31,7 +31,7 @@ struct Doubt {
 impl Doubts {
     pub(super) fn new(now: Time) -> Self {
         Self {
-            by_member: BTreeMap::new(),
+            by_member: SortedMap::new(),
             limit: TokenBucket::new(CONFIRMATIONS_PER_SECOND, CONFIRMATIONS_AT_ONCE, now),
         }
     }
@@ -50,7 +50,7 @@ impl Doubts {
     pub(super) fn take_due(&mut self, now: Time) -> Vec<NodeId> {
         let is_due = |doubt: &Doubt| doubt.began.is_none_or(|at| now.since(at) >= PERIOD);
         let mut due: Vec<_> = self.by_member.iter_mut().filter(|(_, doubt)| is_due(doubt)).collect();
-        due.sort_by_key(|(_, doubt)| doubt.began);
+        due.sort_shared_by_key(|(_, doubt)| doubt.began);
         let mut members = Vec::new();
         for (id, doubt) in due.into_iter().take_while(|_| self.limit.take(now)) {
             *doubt = Doubt { began: Some(now), is_awaited: true };

@@ -18,6 +18,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::membership::roster::Roster;
 use crate::membership::{NodeId, Peer};
+use crate::shared_sort::SharedSort as _;
 use crate::time::Time;
 use crate::wire::{SwimCodec, SwimId, SwimMessage};
 use doubts::Doubts;
@@ -151,7 +152,7 @@ impl Swim {
         let mut updates = std::mem::take(&mut message.updates);
         updates.retain(|update| *update.id() == me || self.is_in_group(update.id()));
         // Each refutation sends several datagrams, so one message must not cause many.
-        updates.sort_by_key(|update| update.id().id);
+        updates.sort_shared_by_key(|update| update.id().id);
         updates.dedup_by_key(|update| update.id().id);
         let has_updates = !updates.is_empty();
         self.foca.apply_many(updates.into_iter(), true, &mut self.runtime).expect(FOCA_SUCCEEDS);

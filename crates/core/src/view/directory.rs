@@ -1,7 +1,6 @@
 //! The service directory of a view: finds the latest snapshot of a service by its name, without a lock.
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::BuildHasher;
 use std::panic::{RefUnwindSafe, UnwindSafe};
@@ -12,6 +11,7 @@ use arc_swap::{ArcSwap, Guard};
 
 use super::snapshot::Service;
 use crate::name_hash::NameHash;
+use crate::sorted_map::SortedMap;
 
 /// The number of shards of the directory; a power of two. When a service is added or removed, only its shard is copied.
 const SHARDS: usize = 64;
@@ -113,4 +113,4 @@ impl ServiceDirectory {
 
 /// Copies of the shards that one publication changes, by their index. Readers do not see them yet.
 #[derive(Default, Debug)]
-pub(super) struct EditedShards(BTreeMap<usize, DirectoryShard>);
+pub(super) struct EditedShards(SortedMap<usize, DirectoryShard>);

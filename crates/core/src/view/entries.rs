@@ -3,7 +3,6 @@
 //!
 //! The packed lists decide everything. Once the service has been read, decoded lists follow each of their changes.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::directory::ServiceSlot;
@@ -13,6 +12,7 @@ use super::packed_entry::PackedEntry;
 use super::snapshot::{KeepReason, Service, ServiceInstance};
 use crate::membership::NodeId;
 use crate::records::PackedInstance;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::view::scope::LookupScope;
 use crate::view::self_preservation::SelfPreservation;
@@ -30,7 +30,7 @@ pub(super) struct ServiceEntries {
     /// The number of instances, including those whose owner is not known yet.
     len: usize,
     /// The instances that changed, or whose owner changed, since the last publication. `None` for a removed one.
-    changed: BTreeMap<InstanceKey, Option<InstanceEntry>>,
+    changed: SortedMap<InstanceKey, Option<InstanceEntry>>,
     /// Sorted by their scopes.
     parts: Vec<ServicePart>,
     /// The decoded instances of all parts in one list; `None` if there is only one part, or the service is not read.
@@ -124,7 +124,7 @@ impl ServiceEntries {
         Self {
             name,
             len: 0,
-            changed: BTreeMap::new(),
+            changed: SortedMap::new(),
             parts: Vec::new(),
             merged_lists: None,
             keep: None,

@@ -1,7 +1,6 @@
 //! Failover: for each service, the first region in an order that has an instance to call. This member's own region is
 //! always the first. The choice is made separately for each namespace and group.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use super::directory::{EditedShards, ServiceDirectory, ServiceSlot};
 use super::packed_entry::PackedEntry;
 use super::scope::LookupScope;
 use super::snapshot::{KeepReason, Service};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 
 /// After a failover, an earlier region gets its calls back when it has had a healthy instance for this long. So an
@@ -35,15 +35,15 @@ pub(super) struct RegionCandidate {
 /// The writer's choices.
 #[derive(Default, Debug)]
 pub(super) struct Failover {
-    services: BTreeMap<Arc<str>, ChosenService>,
+    services: SortedMap<Arc<str>, ChosenService>,
     /// The services that may return to an earlier region, and when.
-    returns: BTreeSet<(Time, Arc<str>)>,
+    returns: SortedSet<(Time, Arc<str>)>,
 }
 
 #[derive(Debug)]
 struct ChosenService {
     slot: Arc<ServiceSlot>,
-    choices: BTreeMap<LookupScope, RegionChoice>,
+    choices: SortedMap<LookupScope, RegionChoice>,
 }
 
 /// Of two regions with instances to call, the smaller rank wins. The fields are compared in this order.
@@ -116,7 +116,7 @@ impl Failover {
         edited: &mut EditedShards,
     ) -> Option<Arc<Service>> {
         let before = self.services.remove(name);
-        let mut choices = BTreeMap::new();
+        let mut choices = SortedMap::new();
         let mut parts = Vec::new();
         for (scope, offered) in by_scope(candidates) {
             let ranks: Vec<_> =
@@ -155,8 +155,8 @@ impl Failover {
     }
 }
 
-fn by_scope(candidates: &[RegionCandidate]) -> BTreeMap<&LookupScope, Vec<(&RegionCandidate, &Arc<Service>)>> {
-    let mut by_scope = BTreeMap::<_, Vec<_>>::new();
+fn by_scope(candidates: &[RegionCandidate]) -> SortedMap<&LookupScope, Vec<(&RegionCandidate, &Arc<Service>)>> {
+    let mut by_scope = SortedMap::<_, Vec<_>>::new();
     for candidate in candidates {
         for part in candidate.service.parts().iter().filter(|part| !part.is_empty()) {
             by_scope.entry(part.scope()).or_default().push((candidate, part));

@@ -3,7 +3,6 @@
 //!
 //! A machine is known by the address that its members advertise. Members that advertise loopback are on one machine.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
@@ -11,6 +10,7 @@ use super::lists::{ListEntry as _, Lists};
 use super::packed_entry::PackedEntry;
 use super::snapshot::Service;
 use crate::records::Instance;
+use crate::sorted_map::SortedSet;
 
 /// The machine of an agent's client.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -86,7 +86,7 @@ impl PackedEntry {
 #[derive(Clone, Debug)]
 pub(super) struct SeenFromOutside {
     /// The machines that have such an instance.
-    machines: BTreeSet<IpAddr>,
+    machines: SortedSet<IpAddr>,
     /// The snapshot for all other machines.
     service: Arc<Service>,
 }
@@ -128,6 +128,8 @@ impl Service {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
     use crate::effect::Event;
     use crate::membership::{Generation, Member, MemberState, NodeId, Peer};

@@ -1,15 +1,14 @@
 //! The instances of one member, by id. They tell the writer of a view which services a change of the member affects.
 
-use std::collections::BTreeSet;
-
 use super::entries::InstanceEntry;
 use crate::records::{InstanceSet, Key, PackedInstance};
+use crate::sorted_map::SortedSet;
 
 #[derive(Default, Debug)]
 pub(super) struct OwnedInstances {
     all: InstanceSet,
     /// The instances that are kept while their owner is down.
-    absent: BTreeSet<Key>,
+    absent: SortedSet<Key>,
 }
 
 impl OwnedInstances {

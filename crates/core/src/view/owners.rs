@@ -1,6 +1,5 @@
 //! The member that each instance is listed with. An entry does not share the health of the agent that holds it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::machine::OwnMachine;
@@ -8,19 +7,20 @@ use super::stand_in::stand_in;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::records::shared::NamedLease;
 use crate::records::{Key, PackedInstance};
+use crate::sorted_map::{SortedMap, SortedSet};
 
 /// The members of a view, and the former holders of the entries that are in a hand-over.
 #[derive(Default, Debug)]
 pub(super) struct ListedOwners {
-    pub(super) members: BTreeMap<NodeId, Arc<Member>>,
-    former_holders: BTreeMap<NodeId, FormerHolder>,
+    pub(super) members: SortedMap<NodeId, Arc<Member>>,
+    former_holders: SortedMap<NodeId, FormerHolder>,
     pub(super) own_machine: OwnMachine,
 }
 
 #[derive(Debug)]
 struct FormerHolder {
     member: Arc<Member>,
-    entries: BTreeSet<Key>,
+    entries: SortedSet<Key>,
 }
 
 impl ListedOwners {
@@ -45,7 +45,7 @@ impl ListedOwners {
 
     pub(super) fn begin_hand_over(&mut self, owner: NodeId, id: &Key) {
         let Some(member) = self.members.get(&owner) else { return };
-        let new = || FormerHolder { member: as_reachable(member), entries: BTreeSet::new() };
+        let new = || FormerHolder { member: as_reachable(member), entries: SortedSet::new() };
         self.former_holders.entry(owner).or_insert_with(new).entries.insert(id.clone());
     }
 

@@ -1,7 +1,6 @@
 //! Readers of a view: they look services up without a lock and without waiting.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -16,6 +15,8 @@ use super::status::{JOINING, STOPPED, Status, StatusCell, StopReason};
 use crate::effect::Partition;
 use crate::membership::{Member, NodeId};
 use crate::records::{Instance, Key, PackedInstance};
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::SortedMap;
 use crate::sources::SourceStatus;
 use crate::view::scope::{LookupRegion, LookupScope};
 use crate::view::sorted::Sorted;
@@ -75,7 +76,7 @@ pub(super) struct SharedView {
     pub(super) directory: ServiceDirectory,
     pub(super) members: ArcSwap<Members>,
     /// The views of other regions. Only their directories are used.
-    pub(super) regions: ArcSwap<BTreeMap<Arc<str>, Arc<Self>>>,
+    pub(super) regions: ArcSwap<SortedMap<Arc<str>, Arc<Self>>>,
     pub(super) failover: OnceLock<FailoverDirectory>,
     pub(super) sources: ArcSwap<Vec<SourceStatus>>,
     pub(super) datacenters: ArcSwap<Vec<Arc<str>>>,
@@ -295,7 +296,7 @@ impl ViewReader {
         }
         let mut abroad = self.failover_order().to_vec();
         let sources = self.sources();
-        abroad.sort_by_key(|name| sources.iter().any(|one| one.name == *name && one.stale_since.is_some()));
+        abroad.sort_shared_by_key(|name| sources.iter().any(|one| one.name == *name && one.stale_since.is_some()));
         let regions = [LookupRegion::Home].into_iter().chain(abroad.into_iter().map(LookupRegion::Named));
         regions.map(|region| self.scoped(self.scope.clone().in_region(region))).collect()
     }

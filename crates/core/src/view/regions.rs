@@ -1,7 +1,6 @@
 //! The part of a view that shows other regions. Each region has a view of its own, which only lookups for that region,
 //! or for failover, can reach.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::directory::{EditedShards, ServiceDirectory};
@@ -12,12 +11,13 @@ use super::scope::LookupRegion;
 use super::snapshot::Service;
 use super::writer::View;
 use crate::effect::Report;
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::sources::{SourceKind, SourceStatus};
 use crate::time::Time;
 
 #[derive(Default, Debug)]
 pub(super) struct Regions {
-    views: BTreeMap<Arc<str>, View>,
+    views: SortedMap<Arc<str>, View>,
     /// The sources, if they have changed since the last publication.
     sources: Option<Vec<SourceStatus>>,
     failover: Failover,
@@ -73,7 +73,7 @@ impl Regions {
     fn fail_over(&mut self, shared: &SharedView, at_home: &[Arc<Service>], now: Time) {
         let Some(failover) = shared.failover.get() else { return };
         let changed = at_home.iter().chain(self.published.iter().map(|(_, service)| service));
-        let mut names: BTreeSet<_> = changed.map(|service| Arc::clone(service.name())).collect();
+        let mut names: SortedSet<_> = changed.map(|service| Arc::clone(service.name())).collect();
         names.extend(self.failover.take_due_returns(now));
         let (regions, sources) = (shared.regions.load(), shared.sources.load());
         let is_stale = |name: &Arc<str>| sources.iter().any(|one| one.name == *name && one.stale_since.is_some());

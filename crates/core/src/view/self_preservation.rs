@@ -2,9 +2,9 @@
 //! once, a fault in this member's own view is more likely than that many crashes. This module only counts; it knows
 //! neither members nor readers.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// Instances that are lost within this time count as lost at once.
@@ -24,14 +24,14 @@ pub const DROP_OVER_PERCENT: usize = 75;
 #[derive(Clone, Debug)]
 pub struct SelfPreservation<P> {
     /// Instances that were lost without being withdrawn and are not back, and when they were lost.
-    lost: BTreeMap<P, Time>,
+    lost: SortedMap<P, Time>,
     /// While a mass drop lasts, the number of instances before it.
     instances_before: Option<usize>,
 }
 
 impl<P> Default for SelfPreservation<P> {
     fn default() -> Self {
-        Self { lost: BTreeMap::new(), instances_before: None }
+        Self { lost: SortedMap::new(), instances_before: None }
     }
 }
 

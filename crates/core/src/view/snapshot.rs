@@ -2,7 +2,6 @@
 //! not.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -12,6 +11,7 @@ use super::machine::SeenFromOutside;
 use super::packed_entry::PackedEntry;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::records::{Endpoint, Instance, InstanceStatus, Key};
+use crate::sorted_map::SortedMap;
 use crate::view::scope::LookupScope;
 use crate::view::sorted::Sorted;
 
@@ -423,7 +423,7 @@ impl Service {
 
     /// The changes from this snapshot to `after`.
     pub fn diff(&self, after: &Arc<Self>) -> Diff {
-        let mut before: BTreeMap<(&Key, NodeId), &ServiceInstance> =
+        let mut before: SortedMap<(&Key, NodeId), &ServiceInstance> =
             self.all().iter().map(|o| (o.place(), o)).collect();
         let mut diff = Diff { added: Vec::new(), changed: Vec::new(), removed: Vec::new(), now: Arc::clone(after) };
         for now in after.all() {

@@ -1,6 +1,5 @@
 //! The writer of a view: applies events in their order, and publishes what changed to the readers.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -19,6 +18,7 @@ use crate::effect::{Event, GoneReason, Report};
 use crate::membership::{Member, NodeId};
 use crate::name_hash::NameHash;
 use crate::records::{Key, PackedInstance};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::sources::ImportChanges;
 use crate::time::Time;
 use crate::view::sorted::Sorted;
@@ -36,8 +36,8 @@ pub struct View {
     /// The same members, in the order in which readers see them.
     by_name: Members,
     services: ServiceTable,
-    by_owner: BTreeMap<NodeId, OwnedInstances>,
-    changed: BTreeSet<Arc<str>>,
+    by_owner: SortedMap<NodeId, OwnedInstances>,
+    changed: SortedSet<Arc<str>>,
     members_changed: bool,
     lacks_records: bool,
     now: Time,
@@ -67,8 +67,8 @@ impl View {
             owners: ListedOwners::default(),
             by_name: Sorted::default(),
             services: ServiceTable::default(),
-            by_owner: BTreeMap::new(),
-            changed: BTreeSet::new(),
+            by_owner: SortedMap::new(),
+            changed: SortedSet::new(),
             members_changed: false,
             lacks_records: false,
             now: Time::ZERO,

@@ -11,6 +11,7 @@ use tidings_core::membership::NodeId;
 use tidings_core::messaging::limits::ANSWER_BYTES_MAX;
 use tidings_core::messaging::{HandlerReply, MessagingEvent, MessagingInput};
 use tidings_core::records::Key;
+use tidings_core::shared_sort::SharedSort as _;
 
 /// The topic of the query. No handler of a program gets it.
 pub(super) const CALLERS_TOPIC: &str = "tidings/callers";
@@ -122,7 +123,7 @@ fn report(question: &CallersQuestion, shared: &SharedDriverState) -> CallerRepor
         marks => marks.contains(&row.mark()),
     };
     let mut rows: Vec<_> = rows.filter(is_wanted).collect();
-    rows.sort_by_key(CallRow::rank);
+    rows.sort_shared_by_key(CallRow::rank);
     let mut bytes = FRAME_BYTES;
     let fits = |row: &&CallRow| {
         bytes += json(row).len() + 1;

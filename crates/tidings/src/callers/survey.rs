@@ -8,6 +8,7 @@ use super::report::{CALLERS_TOPIC, CallRow, CallerReport, CallersQuestion};
 use crate::messaging::{AnswerError, MessagingError};
 use crate::registry::seam::AgentSeam;
 use tidings_core::membership::Member;
+use tidings_core::shared_sort::SharedSort as _;
 
 /// How long the members are waited for in each of the two rounds.
 const ANSWER_WAIT: Duration = Duration::from_millis(1_500);
@@ -70,7 +71,7 @@ impl AgentSeam<'_> {
             return;
         };
         survey.completed = Some(question.instances.clone());
-        survey.reports.sort_by_key(|(member, _)| member.peer.id);
+        survey.reports.sort_shared_by_key(|(member, _)| member.peer.id);
         while let Some(answer) = answers.next().await {
             let place = survey.reports.binary_search_by_key(&answer.member.peer.id, |(member, _)| member.peer.id);
             let (Ok(place), Ok(CallerReport { rows: mut added, .. })) = (place, answer.json()) else { continue };

@@ -1,6 +1,5 @@
 //! The commands that a driver obeys.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,6 +24,7 @@ use tidings_core::messaging::{MessagingError, MessagingInput, OutgoingQuery, Que
 use tidings_core::node::Agreement;
 use tidings_core::own::{InstanceChange, RuntimeProgress};
 use tidings_core::records::{Instance, Key, MemberTags, RestartPhase};
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::wire::{Story, StorySubject};
 
 /// What handles ask the driver to do.
@@ -76,7 +76,7 @@ pub(crate) enum DriverCommand {
     /// Report when the rules are in the data directory, if there is one.
     ConfirmRules(oneshot::Sender<Result<(), String>>),
     /// Ask the members that may lack this member's rules, and report which members are known to have them.
-    SurveyRules(oneshot::Sender<BTreeMap<NodeId, bool>>),
+    SurveyRules(oneshot::Sender<SortedMap<NodeId, bool>>),
     /// Change the tags of this member, and report all its tags.
     Tags(TagEdit, oneshot::Sender<Result<MemberTags, MemberChangeError>>),
     /// Publish where this member stands in a planned restart.
@@ -103,7 +103,7 @@ pub(crate) enum DriverCommand {
     /// begun.
     Override { key: Key, change: InstanceChange, only_of: Option<u64>, done: oneshot::Sender<OverrideResult> },
     /// Report the round-trip times to the members that were probed.
-    Rtts(oneshot::Sender<BTreeMap<NodeId, Rtt>>),
+    Rtts(oneshot::Sender<SortedMap<NodeId, Rtt>>),
     /// Measure round trips and loss.
     Measure(MeasureRequest),
     /// After the first stall, wake up often, to learn the lengths of further ones.

@@ -1,6 +1,5 @@
 //! Saves the member's state in its data directory.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -27,6 +26,7 @@ use crate::trust::rotate::Trust;
 use tidings_core::identity::{RuleBook, SignedRules};
 use tidings_core::membership::{Epoch, NodeId, Peer};
 use tidings_core::node::Config;
+use tidings_core::sorted_map::SortedSet;
 use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
 
@@ -81,7 +81,7 @@ pub(super) struct DataDirWriter {
 }
 
 /// The services that have changed since the view was last saved. Its lock is never held during a write.
-type ChangedServiceNames = Arc<Mutex<BTreeSet<Arc<str>>>>;
+type ChangedServiceNames = Arc<Mutex<SortedSet<Arc<str>>>>;
 
 #[derive(Default, Debug)]
 struct DataDirWriterStats {

@@ -1,7 +1,6 @@
 //! Runs the effects that a node asks for: it sends datagrams, requests and responses, updates the view, and notifies
 //! listeners. The driver decides when the node runs.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -51,6 +50,7 @@ use tidings_core::messaging::{MessagingError, MessagingInput, OutgoingQuery, Que
 use tidings_core::node::{Agreement, Node, NodeOutput};
 use tidings_core::rate_limit::WarningLimiter;
 use tidings_core::records::MemberTags;
+use tidings_core::sorted_map::{SortedMap, SortedSet};
 use tidings_core::time::Time;
 use tidings_core::view::{StopReason, View};
 use tidings_core::wire::{DatagramQuote, Story, StorySubject, is_about_keys};
@@ -113,7 +113,7 @@ pub(super) struct EffectRunner {
     answers: mpsc::UnboundedSender<StreamResponse>,
     requests_open: usize,
     /// Incoming requests that the node has not answered yet, by token.
-    inbound_requests: BTreeMap<u64, oneshot::Sender<Option<Bytes>>>,
+    inbound_requests: SortedMap<u64, oneshot::Sender<Option<Bytes>>>,
     next_token: u64,
     writes_wake: Option<Time>,
     /// How many new answers to surveys the node had received when waiters were last notified.
@@ -157,7 +157,7 @@ impl EffectRunner {
             hosts,
             answers,
             requests_open: 0,
-            inbound_requests: BTreeMap::new(),
+            inbound_requests: SortedMap::new(),
             next_token: 0,
             writes_wake: None,
             survey_answers_seen: 0,
@@ -283,7 +283,7 @@ impl EffectRunner {
         self.output.identity.rules.take().unwrap_or(Ok(false))
     }
 
-    pub(super) fn survey_rules(&mut self) -> BTreeMap<NodeId, bool> {
+    pub(super) fn survey_rules(&mut self) -> SortedMap<NodeId, bool> {
         if self.identity.is_some() {
             let _ = self.handle_input(IdentityInput::SurveyRules.into());
         }
@@ -711,7 +711,7 @@ impl EffectRunner {
         self.events.services_changed()
     }
 
-    pub(super) fn take_changed_services(&mut self) -> Option<BTreeSet<Arc<str>>> {
+    pub(super) fn take_changed_services(&mut self) -> Option<SortedSet<Arc<str>>> {
         self.events.take_changed_services()
     }
 
@@ -766,7 +766,7 @@ impl EffectRunner {
         }));
     }
 
-    pub(super) fn rtts(&self) -> BTreeMap<NodeId, Rtt> {
+    pub(super) fn rtts(&self) -> SortedMap<NodeId, Rtt> {
         self.node.rtts().collect_tree()
     }
 

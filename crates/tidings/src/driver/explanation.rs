@@ -1,7 +1,7 @@
 //! Explains in words why a member is in its state. Only the member that reported it has seen the evidence, so the story
 //! is fetched from there.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -17,6 +17,8 @@ use tidings_core::membership::history::{HOST_ANSWERED, HistoryEvent, Observation
 use tidings_core::membership::status_update::{Finding, MemberStatus};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::node::Node;
+use tidings_core::shared_sort::SharedSort as _;
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::time::Time;
 use tidings_core::view::Members;
 use tidings_core::wire::{Story, StoryStep, StorySubject};
@@ -229,7 +231,7 @@ fn first_report(mut status: MemberStatus, history: &[HistoryEvent], me: NodeId) 
 /// The helpers that confirmed the last suspicion of the local member.
 fn confirmations(finding: Finding, history: &[HistoryEvent]) -> Vec<NodeId> {
     // Only the last report of each helper counts.
-    let mut agrees = BTreeMap::new();
+    let mut agrees = SortedMap::new();
     for event in history {
         match event.observation {
             Observation::HelpersAsked { .. } | Observation::Restarted => agrees.clear(),
@@ -283,7 +285,7 @@ impl Stories {
         let mut story = self.of_instances.get().map(|tell| tell(id)).unwrap_or_default();
         story.steps.extend(self.check_failures.steps_of(id));
         story.steps.extend(self.audit_log.steps_of(id));
-        story.steps.sort_by_key(|step| std::cmp::Reverse(step.ago_ms));
+        story.steps.sort_shared_by_key(|step| std::cmp::Reverse(step.ago_ms));
         story
     }
 

@@ -2,7 +2,6 @@
 //!
 //! To the protocol, a held receipt is a datagram that the network has delayed. So members of any release understand it.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::registry::CONFIRM_WAIT_MAX;
@@ -10,6 +9,7 @@ use tidings_core::effect::Datagram;
 use tidings_core::membership::NodeId;
 use tidings_core::node::OutgoingReceipt;
 use tidings_core::records::Key;
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::time::Time;
 
 /// The longest time that a caller waits for its open calls to a draining instance before it confirms the drain. By
@@ -25,9 +25,9 @@ const HELD_MAX: usize = 1_024;
 #[derive(Default, Debug)]
 pub(super) struct HeldReceipts {
     /// By the draining member and the number of its notice.
-    held: BTreeMap<(NodeId, u32), HeldReceipt>,
+    held: SortedMap<(NodeId, u32), HeldReceipt>,
     /// Since when the calls to each instance are waited for. A drain of several notices waits only once for them.
-    waiting_since: BTreeMap<(NodeId, Key), Time>,
+    waiting_since: SortedMap<(NodeId, Key), Time>,
     check_at: Option<Time>,
 }
 

@@ -1,12 +1,12 @@
 //! Passes changes on to their subscribers: readers that watch one service, and listeners to all events. This module
 //! knows neither the node nor the network.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{Notify, broadcast, watch};
 
 use tidings_core::effect::Report;
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, ViewReader};
 
@@ -31,7 +31,7 @@ pub(crate) type WatchedService = (LookupRegion, Arc<str>);
 
 #[derive(Debug)]
 struct Listeners {
-    services: BTreeMap<WatchedService, watch::Sender<Arc<Service>>>,
+    services: SortedMap<WatchedService, watch::Sender<Arc<Service>>>,
     /// `None` until the first listener comes, because the channel takes all its memory at once.
     events: Option<broadcast::Sender<Report>>,
     abroad: broadcast::Sender<Arc<[Arc<str>]>>,
@@ -62,7 +62,7 @@ impl Hub {
     pub(crate) fn new() -> Self {
         let abroad = broadcast::Sender::new(ABROAD_BEHIND_MAX);
         let listeners = Listeners {
-            services: BTreeMap::new(),
+            services: SortedMap::new(),
             events: None,
             abroad,
             notable: watch::Sender::new(()),

@@ -21,6 +21,7 @@ use crate::trust::expiry::CertificateEnd;
 use crate::trust::rotate::Trust;
 use tidings_core::effect::Warning;
 use tidings_core::grammar::size_in_words;
+use tidings_core::shared_sort::SharedSort as _;
 use tidings_core::view::Status;
 
 /// How long a member is joining before its seeds are first examined. The wait doubles for each further time.
@@ -86,7 +87,7 @@ impl JoinDiagnosis {
 
     fn of(obstacles: &[(SocketAddr, Obstacle)]) -> Option<Self> {
         let mut sentences: Vec<_> = obstacles.iter().map(|(seed, obstacle)| format!("{seed} {obstacle}")).collect();
-        sentences.sort();
+        sentences.sort_shared();
         let is_about_identity =
             obstacles.iter().any(|(_, one)| matches!(one, Obstacle::Handshake(why) if why.is_about_identity()));
         (!sentences.is_empty()).then(|| Self { text: sentences.join(". "), is_about_identity })

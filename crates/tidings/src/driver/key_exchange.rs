@@ -18,6 +18,7 @@ use crate::trust::seal::Seal;
 use crate::trust::tls::ClusterTls;
 use tidings_core::effect::StreamFailure;
 use tidings_core::identity::{Certified, IdentityRight};
+use tidings_core::shared_sort::SharedSort as _;
 use tidings_core::time::Time;
 
 /// How long connections with old certificates stay open after the keyring has changed, so that responses in progress
@@ -197,7 +198,7 @@ impl KeyExchange {
             }
             let mut members = tasks.join_all().await;
             members.iter().filter(|one| one.keys.is_err()).for_each(|one| shared.note_failed_question(one.addr));
-            members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+            members.sort_shared_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
             // Sending fails only if the caller no longer waits.
             let _ = done.send(Ok(KeysStatus { ours, members }));
         }));

@@ -1,7 +1,6 @@
 //! The server's part of a drain: it waits until no request is on its way any more, and only then may the server stop
 //! accepting. Every drain goes through this, whether of one instance or of all, and in whatever language.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +15,7 @@ use crate::NODE_LOG;
 use crate::host::tcp_backlog::{self, Backlog, Waiting};
 use tidings_core::effect::DeliveryResult;
 use tidings_core::records::{Instance, Key};
+use tidings_core::sorted_map::SortedSet;
 use tidings_core::time::Time;
 
 /// How often the backlog is read while it is not empty.
@@ -33,8 +33,8 @@ type Confirmations = Arc<DeliveryResult>;
 /// The requests that may still come to the instances of one drain.
 pub(super) struct LastRequests {
     shared: Arc<SharedDriverState>,
-    ids: BTreeSet<Key>,
-    ports: BTreeSet<u16>,
+    ids: SortedSet<Key>,
+    ports: SortedSet<u16>,
     began: Time,
     timeout: Duration,
 }

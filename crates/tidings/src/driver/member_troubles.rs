@@ -1,7 +1,6 @@
 //! What an operator should know of single members beside their states: large records, and addresses that are not
 //! reached. It is not in the view, because it must wake no watcher.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +9,7 @@ use tidings_core::collect::CollectTree as _;
 use tidings_core::grammar::size_in_words;
 use tidings_core::membership::NodeId;
 use tidings_core::node::Node;
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::time::Time;
 
 use super::SharedDriverState;
@@ -25,9 +25,9 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 #[non_exhaustive]
 pub struct MemberTroubles {
     /// The members whose records are far larger than usual, with their size in bytes.
-    pub large_owners: BTreeMap<NodeId, u64>,
+    pub large_owners: SortedMap<NodeId, u64>,
     /// The members that are not reached, but whose datagrams come from this other address.
-    pub heard_elsewhere: BTreeMap<NodeId, SocketAddr>,
+    pub heard_elsewhere: SortedMap<NodeId, SocketAddr>,
     /// Whether others get the datagrams of this member, but nothing arrives at its advertised address.
     pub is_own_address_unreached: bool,
 }
@@ -37,7 +37,7 @@ pub struct MemberTroubles {
 pub(super) struct TroubleWatch {
     next_at: Time,
     /// The size of each large owner in the last warning. The next one comes at twice that.
-    warned_at_bytes: BTreeMap<NodeId, u64>,
+    warned_at_bytes: SortedMap<NodeId, u64>,
 }
 
 impl TroubleWatch {
@@ -63,7 +63,7 @@ impl TroubleWatch {
         shared.troubles.store(Arc::new(troubles));
     }
 
-    fn warn_of_large_owners(&mut self, owners: &BTreeMap<NodeId, u64>, shared: &SharedDriverState) {
+    fn warn_of_large_owners(&mut self, owners: &SortedMap<NodeId, u64>, shared: &SharedDriverState) {
         self.warned_at_bytes.retain(|id, _| owners.contains_key(id));
         for (id, bytes) in owners {
             if self.warned_at_bytes.get(id).is_some_and(|warned| *bytes < 2 * warned) {

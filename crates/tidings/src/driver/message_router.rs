@@ -1,6 +1,5 @@
 //! Hands values, messages and queries to the parts of the program that wait for them. It never waits for any of them.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwap;
@@ -10,6 +9,7 @@ use tidings_core::messaging::{
     AskedQuery, HandlerReply, Message, MessagingError, MessagingEvent, MessagingInput, Missed, QueryAnswer,
     TopicRights, ValueView,
 };
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::time::Time;
 
 /// The most messages that wait for one subscriber. Beyond that, it gets a notice in their place.
@@ -32,10 +32,10 @@ pub(crate) struct MessageRouter {
 #[derive(Default, Debug)]
 struct Routes {
     is_closed: bool,
-    subscribers: BTreeMap<Arc<str>, Vec<SubscriberQueue>>,
-    handlers: BTreeMap<Arc<str>, mpsc::Sender<WaitingQuery>>,
+    subscribers: SortedMap<Arc<str>, Vec<SubscriberQueue>>,
+    handlers: SortedMap<Arc<str>, mpsc::Sender<WaitingQuery>>,
     /// The open queries by their numbers, each with the number of answers to come.
-    queries: BTreeMap<u64, (mpsc::UnboundedSender<QueryAnswer>, usize)>,
+    queries: SortedMap<u64, (mpsc::UnboundedSender<QueryAnswer>, usize)>,
     value_watches: Vec<(Arc<str>, watch::Sender<()>)>,
     slow_reader_notices: u64,
 }

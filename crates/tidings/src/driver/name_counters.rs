@@ -1,11 +1,11 @@
 //! The counters that a member keeps by service.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 pub use tidings_core::name_counters::{COUNTED_NAMES_MAX, NameCounters, NamedCounts};
 use tidings_core::records::check_name;
+use tidings_core::sorted_map::SortedMap;
 
 use crate::callers::ServiceReaders;
 
@@ -47,8 +47,8 @@ impl ServiceCounters {
         keys
     }
 
-    pub(crate) fn owned_keys(&self) -> BTreeMap<Arc<str>, u64> {
-        let mut owned = BTreeMap::new();
+    pub(crate) fn owned_keys(&self) -> SortedMap<Arc<str>, u64> {
+        let mut owned = SortedMap::new();
         for (service, keys) in self.key_watches.lock().unwrap_or_else(PoisonError::into_inner).iter() {
             if let Some(keys) = keys.upgrade() {
                 *owned.entry(Arc::clone(service)).or_default() += keys.load(Ordering::Relaxed);

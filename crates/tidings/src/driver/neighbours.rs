@@ -9,7 +9,6 @@
 //! Any process can connect. So a connection gets one of the places for members only after its introduction. One that
 //! ends without a byte is a [host probe](super::host_connects).
 
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::mem::MaybeUninit;
 use std::net::SocketAddr;
@@ -21,6 +20,7 @@ use crate::host::descriptors::NotForChildren;
 use ring::{hkdf, hmac};
 use socket2::TcpKeepalive;
 use tidings_core::membership::{NodeId, Peer};
+use tidings_core::sorted_map::SortedMap;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
@@ -104,7 +104,7 @@ impl NeighbourConnections {
         let (mut introductions, mut awaited) = (JoinSet::new(), Places::new(INTRODUCTIONS_AWAITED_MAX));
         let (mut inbound, mut members) = (JoinSet::new(), Places::new(NEIGHBOURS_ACCEPTED_MAX));
         let mut outbound = JoinSet::new();
-        let mut closers: BTreeMap<NodeId, oneshot::Sender<()>> = BTreeMap::new();
+        let mut closers: SortedMap<NodeId, oneshot::Sender<()>> = SortedMap::new();
         let mut next = Instant::now();
         let mut was_settled = false;
         loop {
@@ -158,7 +158,7 @@ impl NeighbourConnections {
     }
 
     /// Whether these connections, open or being tried, are exactly the wanted ones. Then no timer is needed.
-    fn are_all_neighbours<T>(&self, connections: &BTreeMap<NodeId, T>) -> bool {
+    fn are_all_neighbours<T>(&self, connections: &SortedMap<NodeId, T>) -> bool {
         let wanted = self.neighbours.borrow();
         wanted.len() == connections.len() && wanted.iter().all(|peer| connections.contains_key(&peer.id))
     }

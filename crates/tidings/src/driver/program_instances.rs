@@ -3,7 +3,7 @@
 //! This runs beside the node, so it gives the node each record before the change is made. A change that the node
 //! refuses then changes nothing.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
@@ -23,6 +23,7 @@ use tidings_core::own::{
     RuntimeProgress,
 };
 use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::sorted_map::SortedMap;
 
 type ChangeResult = Result<(), RegistrationRefusal>;
 
@@ -30,7 +31,7 @@ type ChangeResult = Result<(), RegistrationRefusal>;
 #[derive(Debug)]
 pub(super) struct ProgramInstances {
     shared: Arc<SharedDriverState>,
-    checks: BTreeMap<Key, CheckStatus>,
+    checks: SortedMap<Key, CheckStatus>,
     /// The runtime that the watchdog watches, and what it has found out.
     watched: Option<WatchedLoop>,
     runtime: RuntimeProgress,
@@ -46,7 +47,7 @@ impl ProgramInstances {
     pub(super) const fn new(shared: Arc<SharedDriverState>, watched: Option<WatchedLoop>) -> Self {
         Self {
             shared,
-            checks: BTreeMap::new(),
+            checks: SortedMap::new(),
             watched,
             runtime: RuntimeProgress::Running,
             view_seen: 0,

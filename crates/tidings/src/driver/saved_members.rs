@@ -1,10 +1,10 @@
 //! Decides which members are saved in the data directory, so that the next start finds the cluster without seeds.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use tidings_core::membership::NodeId;
 use tidings_core::node::DOWN_KEPT;
+use tidings_core::sorted_map::SortedSet;
 use tidings_core::time::Time;
 
 /// What the node knows of the addresses of other members.
@@ -12,7 +12,7 @@ pub(super) struct MemberAddresses {
     /// The members that the node has met, and that have not left.
     pub(super) known: Vec<(NodeId, SocketAddr)>,
     /// The addresses that the node still tries.
-    pub(super) sought: BTreeSet<SocketAddr>,
+    pub(super) sought: SortedSet<SocketAddr>,
 }
 
 /// The members that an earlier start has saved, and that this start has not met. They may only be down for a moment, so
@@ -37,7 +37,7 @@ impl UnmetMembers {
         if self.in_cluster_since.is_some_and(|since| now.since(since) >= DOWN_KEPT) {
             self.members.clear();
         }
-        let (ids, taken): (BTreeSet<_>, BTreeSet<_>) = known.iter().copied().unzip();
+        let (ids, taken): (SortedSet<_>, SortedSet<_>) = known.iter().copied().unzip();
         self.members.retain(|(id, address)| sought.contains(address) && !ids.contains(id) && !taken.contains(address));
         known.extend(&self.members);
         known

@@ -3,7 +3,6 @@
 //! A balancer keeps each flow of datagrams at one member, which may be this one, or one that knows no other. So this
 //! member asks such a seed again from other ports, and joins the members that answer at their own addresses.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +16,7 @@ use crate::net::hello_probe::{HelloProbe, HelloSize};
 use crate::net::seeds::{ResolvedSeeds, SEED_ADDRS_MAX};
 use crate::trust::rotate::Trust;
 use tidings_core::node::Node;
+use tidings_core::sorted_map::SortedSet;
 use tidings_core::time::Time;
 
 /// The first pause between two questions to a balancer. It doubles, up to one of the next two.
@@ -31,7 +31,7 @@ pub(super) struct SeedList {
     /// The addresses to which the join targets resolved last.
     pub(super) resolved: ResolvedSeeds,
     /// Those that the program has added since the start.
-    added: BTreeSet<SocketAddr>,
+    added: SortedSet<SocketAddr>,
     /// The last unknown member that has answered behind a balancer.
     pub(super) behind_balancer: Option<SocketAddr>,
     /// Until then, a seed that leads back to this member does not make it the first of its cluster.
@@ -43,7 +43,7 @@ pub(super) struct SeedList {
 impl SeedList {
     pub(super) fn new(resolved: ResolvedSeeds, founds_at: Option<Time>) -> Self {
         let aliases = watch::Sender::default();
-        Self { resolved, added: BTreeSet::new(), behind_balancer: None, founds_at, aliases }
+        Self { resolved, added: SortedSet::new(), behind_balancer: None, founds_at, aliases }
     }
 
     pub(super) fn add(&mut self, seeds: impl IntoIterator<Item = SocketAddr>) {

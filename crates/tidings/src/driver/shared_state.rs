@@ -1,6 +1,6 @@
 //! The state that a driver shares with the handles.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -30,6 +30,7 @@ use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
 use tidings_core::effect::Warning;
 use tidings_core::membership::{Member, MemberState, NodeId, Peer};
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::view::{Status, StopReason, ViewControl, ViewReader};
 
 /// How many members that are no longer listed keep their names for explanations and events.
@@ -76,7 +77,7 @@ pub(crate) struct SharedDriverState {
     /// Whom this member is connected to; see [`neighbours`](super::neighbours).
     pub(crate) neighbours: NeighbourCounts,
     /// The stall figures that are not zero; see [`stall_figures`](super::stall_figures).
-    pub(crate) stall_figures: ArcSwap<BTreeMap<NodeId, Duration>>,
+    pub(crate) stall_figures: ArcSwap<SortedMap<NodeId, Duration>>,
     pub(crate) troubles: ArcSwap<MemberTroubles>,
     /// The last members that have left or were forgotten, the latest first.
     pub(super) departed: ArcSwap<VecDeque<Arc<Member>>>,

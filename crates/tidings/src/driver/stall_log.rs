@@ -3,10 +3,10 @@
 //! A stall during a sleep shows only when a timer fires late, and it began at an unknown moment of that sleep. So the
 //! lateness alone is too short, on average by half of the sleep.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tidings_core::detector::STALL_MIN;
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::time::Time;
 
 use super::effect_runner::Throttle;
@@ -51,7 +51,7 @@ pub(super) struct StallLog {
     /// The sum of the squares of all sleeps, in square seconds.
     sleep_squares: f64,
     /// By the binary logarithm of the length, so there are few.
-    classes: BTreeMap<u32, StallClass>,
+    classes: SortedMap<u32, StallClass>,
     may_time_closely: bool,
     warnings: Throttle,
     /// The length of the stall in the last warning.
@@ -60,7 +60,7 @@ pub(super) struct StallLog {
 
 impl StallLog {
     pub(super) fn new(now: Time) -> Self {
-        let (classes, warnings) = (BTreeMap::new(), Throttle::default());
+        let (classes, warnings) = (SortedMap::new(), Throttle::default());
         Self {
             began: now,
             ran_at: now,

@@ -12,6 +12,7 @@ use tidings_core::counters::Counters;
 use tidings_core::declared_counter::{DeclaredCounter, LabeledFamily};
 use tidings_core::histogram::Histogram;
 use tidings_core::node::{Node, QueueLengths};
+use tidings_core::shared_sort::SharedSort as _;
 use tidings_core::view::Sizes;
 
 /// If a timer fires more than this much too late, this process has stalled. That is counted and logged.
@@ -156,7 +157,7 @@ const ESTIMATED_DETECTION_SECONDS: LabeledFamily = LabeledFamily::gauges(
 impl HealthStats {
     pub(crate) fn of(node: &Node) -> Self {
         let mut rtts: Vec<u64> = node.rtts().map(|(_, rtt)| rtt.smoothed.as_micros() as u64).collect();
-        rtts.sort_unstable();
+        rtts.sort_shared();
         let at = |share: f64| {
             let index = (rtts.len() as f64 * share).ceil() as usize;
             rtts.get(index.saturating_sub(1)).copied().unwrap_or_default()

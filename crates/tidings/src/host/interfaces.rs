@@ -1,13 +1,13 @@
 //! The addresses of this machine, with what the kernel knows of where each one leads. Names of interfaces decide
 //! nothing. Only Linux tells the kinds of interfaces, and which addresses are temporary.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
 use if_addrs::IfAddr;
 
 use super::netlink::{attribute, dump, field};
+use tidings_core::sorted_map::SortedMap;
 
 /// No network has these addresses (RFC 7526 and RFC 6666), so only a default route leads to them.
 const BEYOND_ALL_NETWORKS: [IpAddr; 2] =
@@ -159,8 +159,8 @@ const INDEX_AT: usize = 4;
 const FLAGS_AT: usize = 8;
 
 /// The interfaces that lead to no other machine, by their index.
-fn reach_of_links() -> BTreeMap<u32, InterfaceReach> {
-    let (mut reach, mut with_uplink) = (BTreeMap::new(), Vec::new());
+fn reach_of_links() -> SortedMap<u32, InterfaceReach> {
+    let (mut reach, mut with_uplink) = (SortedMap::new(), Vec::new());
     let mut note = |link: &[u8]| {
         let number = |bytes, at| field(bytes, at).map(u32::from_ne_bytes);
         let (index, attributes) = (number(link, INDEX_AT)?, link.get(LINK_HEADER_BYTES..)?);

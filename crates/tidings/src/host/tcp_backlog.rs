@@ -1,10 +1,10 @@
 //! The TCP connections of this machine that wait for their server.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use super::netlink::field;
 use super::sock_diag::{ESTABLISHED, INODE_AT, PORT_AT, each_socket};
+use tidings_core::sorted_map::{SortedMap, SortedSet};
 
 /// How a connection waits for its server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,7 +16,7 @@ pub(crate) enum Waiting {
 }
 
 /// Waiting connections, by the number that the kernel has for each.
-pub(crate) type Backlog = BTreeMap<u64, Waiting>;
+pub(crate) type Backlog = SortedMap<u64, Waiting>;
 
 const CLOSE_WAIT: u8 = 8;
 
@@ -26,7 +26,7 @@ const COOKIE_AT: usize = 44;
 const UNREAD_AT: usize = 56;
 
 /// The connections that wait at these local ports. This blocks for about a millisecond.
-pub(crate) fn read(ports: &BTreeSet<u16>) -> io::Result<Backlog> {
+pub(crate) fn read(ports: &SortedSet<u16>) -> io::Result<Backlog> {
     let mut backlog = Backlog::new();
     // The kernel can select only one port.
     let port = ports.first().copied().filter(|_| ports.len() == 1).unwrap_or(0);
@@ -34,8 +34,8 @@ pub(crate) fn read(ports: &BTreeSet<u16>) -> io::Result<Backlog> {
     Ok(backlog)
 }
 
-fn waiting_connection(message: &[u8], ports: &BTreeSet<u16>) -> Option<(u64, Waiting)> {
-    ports.get(&u16::from_be_bytes(field(message, PORT_AT)?))?;
+fn waiting_connection(message: &[u8], ports: &SortedSet<u16>) -> Option<(u64, Waiting)> {
+    ports.contains(&u16::from_be_bytes(field(message, PORT_AT)?)).then_some(())?;
     let has_caller_closed = field(message, STATE_AT)? == [CLOSE_WAIT];
     // The end of the stream counts as one byte.
     let has_unread = u32::from_ne_bytes(field(message, UNREAD_AT)?) > u32::from(has_caller_closed);
@@ -62,7 +62,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let becomes = |wanted: &[Waiting]| {
-            for ports in [BTreeSet::from([address.port()]), BTreeSet::from([1, address.port()])] {
+            for ports in [SortedSet::from_iter([address.port()]), SortedSet::from_iter([1, address.port()])] {
                 assert!((0..1_000).any(|_| read(&ports).unwrap().values().eq(wanted)), "{wanted:?}");
             }
         };

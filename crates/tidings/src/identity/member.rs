@@ -1,6 +1,5 @@
 //! The identity of a running member. The driver keeps it current; handles and streams read it.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -11,6 +10,7 @@ use super::{IdentityError, IdentityFiles, IdentityMode};
 use tidings_core::identity::{Certified, Forbidden, IdentityName, IdentityRight, RuleBook};
 use tidings_core::membership::NodeId;
 use tidings_core::node::{IdentityFigures, Node};
+use tidings_core::sorted_map::SortedMap;
 
 /// What a builder was told about the identity.
 #[derive(Clone, Default, Debug)]
@@ -43,7 +43,7 @@ pub(crate) struct MemberIdentity {
     pub(crate) allows_default_policy: bool,
     files: ArcSwap<IdentityFiles>,
     state: watch::Sender<Arc<IdentityState>>,
-    certificates: Mutex<BTreeMap<NodeId, Certified>>,
+    certificates: Mutex<SortedMap<NodeId, Certified>>,
 }
 
 impl IdentityChoice {
@@ -139,7 +139,7 @@ impl MemberIdentity {
         self.certificates().retain(|id, _| node.certificate_of(*id).is_some());
     }
 
-    fn certificates(&self) -> MutexGuard<'_, BTreeMap<NodeId, Certified>> {
+    fn certificates(&self) -> MutexGuard<'_, SortedMap<NodeId, Certified>> {
         self.certificates.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,6 +1,5 @@
 //! Asks members, and collects their answers.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::future::{Future, IntoFuture};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -16,6 +15,8 @@ use super::{AnswerError, MessagingError, copied, to_json};
 use crate::driver::DriverCommand;
 use crate::{Member, NodeId, Registry};
 use tidings_core::messaging::{OutgoingQuery, QueryAnswer};
+use tidings_core::shared_sort::SharedSort as _;
+use tidings_core::sorted_map::{SortedMap, SortedSet};
 
 /// # Queries
 impl Registry {
@@ -42,13 +43,13 @@ pub struct Query {
     timeout: Duration,
     service: Option<String>,
     tags: Vec<(String, String)>,
-    names: BTreeSet<String>,
+    names: SortedSet<String>,
 }
 
 /// The results of a query: exactly one for each member that it asks, in the order in which they come.
 #[derive(Debug)]
 pub struct MemberAnswers {
-    awaited: BTreeMap<NodeId, Arc<Member>>,
+    awaited: SortedMap<NodeId, Arc<Member>>,
     queue: mpsc::UnboundedReceiver<QueryAnswer>,
 }
 
@@ -92,7 +93,7 @@ impl Query {
 
     fn new(registry: &Registry, topic: &str, data: Result<Bytes, MessagingError>) -> Self {
         let (registry, topic) = (registry.clone(), topic.into());
-        Self { registry, topic, data, timeout: QUERY_TIMEOUT, service: None, tags: Vec::new(), names: BTreeSet::new() }
+        Self { registry, topic, data, timeout: QUERY_TIMEOUT, service: None, tags: Vec::new(), names: SortedSet::new() }
     }
 
     async fn send(self) -> Result<MemberAnswers, MessagingError> {
@@ -109,7 +110,7 @@ impl Query {
     }
 
     /// The members to ask. The error names the conditions that leave none.
-    fn members(&self) -> Result<BTreeMap<NodeId, Arc<Member>>, MessagingError> {
+    fn members(&self) -> Result<SortedMap<NodeId, Arc<Member>>, MessagingError> {
         let all = self.registry.members();
         let mut members: Vec<_> = all.iter().filter(|member| member.state.is_present()).collect();
         if let Some(name) = self.names.iter().find(|name| members.iter().all(|member| *member.name != ***name)) {
@@ -119,7 +120,7 @@ impl Query {
         let mut conditions = Vec::from_iter((!self.names.is_empty()).then(|| "is among the named ones".to_owned()));
         if let Some(name) = &self.service {
             let service = self.registry.reader().service(name);
-            let owners: BTreeSet<_> = service.iter().flat_map(|one| one.all()).map(|one| one.member.peer.id).collect();
+            let owners: SortedSet<_> = service.iter().flat_map(|one| one.all()).map(|one| one.member.peer.id).collect();
             members.retain(|member| owners.contains(&member.peer.id));
             conditions.push(format!("has an instance of the service {name:?}"));
         }
@@ -163,7 +164,7 @@ impl MemberAnswers {
         while let Some(answer) = self.next().await {
             answers.push(answer);
         }
-        answers.sort_by(|one, other| one.member.name.cmp(&other.member.name));
+        answers.sort_shared_by(|one, other| one.member.name.cmp(&other.member.name));
         answers
     }
 

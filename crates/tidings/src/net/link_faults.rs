@@ -1,17 +1,18 @@
 //! The faults that a test cluster gives to the network of one member.
 
-use std::collections::BTreeSet;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::watch;
 
+use tidings_core::sorted_map::SortedSet;
+
 /// The addresses that a member cannot reach. Datagrams are dropped where they are sent, so that no ICMP error about a
 /// closed port comes back through a partition.
 #[derive(Default, Debug)]
 pub(crate) struct LinkFaults {
-    cut: watch::Sender<BTreeSet<SocketAddr>>,
+    cut: watch::Sender<SortedSet<SocketAddr>>,
     is_mute: AtomicBool,
 }
 
@@ -21,7 +22,7 @@ impl LinkFaults {
     }
 
     pub(crate) fn heal(&self) {
-        self.cut.send_modify(BTreeSet::clear);
+        self.cut.send_modify(SortedSet::clear);
     }
 
     /// Drops all further datagrams, because a killed process has no last words.

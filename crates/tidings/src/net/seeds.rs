@@ -1,6 +1,5 @@
 //! Finds the addresses to join through. It resolves the join targets again and again while the member runs.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use crate::NODE_LOG;
 use crate::host::ticks::Ticks;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::MemberState;
+use tidings_core::sorted_map::SortedSet;
 use tidings_core::view::{Status, ViewReader};
 
 /// Limit on addresses that the node gets to join through. If there are more, the lowest addresses are used, IPv4 first.
@@ -68,7 +68,7 @@ pub(crate) async fn keep_resolving(
         return;
     }
     let mut schedule = Schedule::new(ticks);
-    let mut warned = (Instant::now(), BTreeSet::new());
+    let mut warned = (Instant::now(), SortedSet::new());
     loop {
         schedule.wait(&known.addrs, &view).await;
         let (found, failures) = resolve_all(&join, NAME_MAX).await;
@@ -92,7 +92,7 @@ pub(crate) async fn keep_resolving(
 /// address.
 struct Schedule {
     /// The seed addresses that had a reachable member at the last check.
-    occupied: BTreeSet<SocketAddr>,
+    occupied: SortedSet<SocketAddr>,
     /// When a seed address last lost its member. At first, the start of this member.
     lost_at: Instant,
     ticks: Ticks,
@@ -100,7 +100,7 @@ struct Schedule {
 
 impl Schedule {
     fn new(ticks: Ticks) -> Self {
-        Self { occupied: BTreeSet::new(), lost_at: Instant::now(), ticks }
+        Self { occupied: SortedSet::new(), lost_at: Instant::now(), ticks }
     }
 
     /// Waits until the targets are due. Call it when they have just been resolved.
@@ -126,8 +126,8 @@ impl Schedule {
         // A member that is cut off suspects no other, so its view still lists them as reachable.
         let reachable = members.iter().filter(|member| member.state == MemberState::Reachable && !view.is_isolated());
         let is_seed = |addr: &SocketAddr| seeds.binary_search(addr).is_ok();
-        let occupied = reachable.map(|member| member.peer.addr).filter(is_seed).collect_tree();
-        if self.occupied.difference(&occupied).any(is_seed) {
+        let occupied: SortedSet<_> = reachable.map(|member| member.peer.addr).filter(is_seed).collect_tree();
+        if self.occupied.iter().any(|addr| is_seed(addr) && !occupied.contains(addr)) {
             self.lost_at = Instant::now();
         }
         self.occupied = occupied;
@@ -135,8 +135,8 @@ impl Schedule {
 }
 
 /// Returns the addresses, and a message for each target that failed.
-async fn resolve_all(join: &[Target], each_max: Duration) -> (ResolvedSeeds, BTreeSet<String>) {
-    let (mut found, mut failures, mut are_all) = (BTreeSet::new(), BTreeSet::new(), true);
+async fn resolve_all(join: &[Target], each_max: Duration) -> (ResolvedSeeds, SortedSet<String>) {
+    let (mut found, mut failures, mut are_all) = (SortedSet::new(), SortedSet::new(), true);
     let mut under_way = tokio::task::JoinSet::new();
     for target in join {
         let target = target.clone();
@@ -163,7 +163,7 @@ async fn resolve_all(join: &[Target], each_max: Duration) -> (ResolvedSeeds, BTr
     (ResolvedSeeds { addrs: found.into_iter().take(SEED_ADDRS_MAX).collect(), are_all }, failures)
 }
 
-fn warn_of(failures: &BTreeSet<String>) {
+fn warn_of(failures: &SortedSet<String>) {
     for failure in failures {
         tracing::warn!(target: NODE_LOG, "{failure}");
     }

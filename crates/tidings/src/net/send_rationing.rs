@@ -3,10 +3,10 @@
 //! The kernel holds a datagram to a host of the same subnet until that host answers ARP, for three seconds at most.
 //! Meanwhile it takes room in the one buffer of the socket, which the datagrams to all other members need too.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::time::Time;
 
 /// The buffer is looked at once for this many datagrams.
@@ -23,7 +23,7 @@ pub(crate) struct SendRationing {
     datagrams: u32,
     is_crowded: bool,
     /// The datagrams to each address since `counted_since`, and since the last one from there.
-    unanswered: BTreeMap<SocketAddr, u8>,
+    unanswered: SortedMap<SocketAddr, u8>,
     counted_since: Time,
 }
 

@@ -1,6 +1,5 @@
 //! Gives a member an identity, and reads the identities and rights of members.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +11,7 @@ use crate::registry::seam::AgentSeam;
 use tidings_core::identity::{Certified, Forbidden, IdentityRight, InstancePolicy, SignedRules};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::view::StopReason;
 
 /// How often [`AgentSeam::members_with_rules`] asks the members that may lack the rules, and the wait after each time.
@@ -127,7 +127,7 @@ impl<'a> AgentSeam<'a> {
     ///
     /// # Errors
     /// The member has stopped.
-    pub async fn members_with_rules(self) -> Result<BTreeMap<NodeId, bool>, StopReason> {
+    pub async fn members_with_rules(self) -> Result<SortedMap<NodeId, bool>, StopReason> {
         let mut found = self.driver().request(DriverCommand::SurveyRules).await?;
         for _ in 0..RULES_SURVEYS {
             let members = self.members();

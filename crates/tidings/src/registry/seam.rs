@@ -3,7 +3,6 @@
 //! It is no part of that API, and any release may change it. Its methods for writes, drains, restarts, identities
 //! and operators' requests are beside the code that they use.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -23,6 +22,7 @@ use tidings_core::detector::Rtt;
 use tidings_core::effect::{Input, InputError};
 use tidings_core::membership::{LastHeard, NodeId};
 use tidings_core::records::{Instance, Key};
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::wire::Story;
 
 /// A member as its agent sees it.
@@ -103,7 +103,7 @@ impl<'a> AgentSeam<'a> {
 
     /// The round-trip times to the members that this one has probed, as used for its probe timeouts. In a large cluster
     /// a member probes only some of the others, so not all times are known.
-    pub async fn rtts(self) -> Result<BTreeMap<NodeId, Rtt>, StopReason> {
+    pub async fn rtts(self) -> Result<SortedMap<NodeId, Rtt>, StopReason> {
         self.driver().request(DriverCommand::Rtts).await
     }
 

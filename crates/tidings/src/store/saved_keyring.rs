@@ -16,6 +16,7 @@ use zeroize::Zeroizing;
 use super::data_dir::{DataDir, DataDirError};
 use super::state_file::{StateFile, reads_whole};
 use crate::trust::keys::{ClusterKey, KeyId, Keyring};
+use tidings_core::shared_sort::SharedSort as _;
 
 /// The file of the saved keyring. Eight keys take a tenth of its size limit.
 const KEYRING: StateFile = StateFile { name: "keyring.jsonl", bytes_max: 16 * 1024 };
@@ -82,7 +83,7 @@ impl DataDir {
 /// The fingerprints of a ring's keys: that of the key in use, then those of all keys, sorted.
 fn fingerprints(ring: &Keyring) -> Vec<u64> {
     let mut all: Vec<u64> = ring.keys().iter().map(ClusterKey::fingerprint).collect();
-    all.sort_unstable();
+    all.sort_shared();
     all.insert(0, ring.in_use().fingerprint());
     all
 }

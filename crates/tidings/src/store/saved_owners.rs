@@ -1,6 +1,5 @@
 //! The certificates of the members in the saved view, so that the rules apply to their instances too.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -13,6 +12,7 @@ use tidings_core::effect::{GoneReason, Report};
 use tidings_core::identity::{AccessRules, Certified};
 use tidings_core::membership::NodeId;
 use tidings_core::records::PackedInstance;
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::view::View;
 use tidings_core::view::scope::LookupScope;
 
@@ -32,13 +32,13 @@ pub(super) struct SavedOwner {
 pub(super) struct SavedViewFilter {
     view: View,
     saved_at: u64,
-    certificates: BTreeMap<NodeId, Certified>,
+    certificates: SortedMap<NodeId, Certified>,
     pub(super) removals: watch::Sender<()>,
 }
 
 impl SavedViewFilter {
     pub(super) fn new(view: View, saved_at: u64, owners: Vec<SavedOwner>) -> Self {
-        let mut certificates = BTreeMap::new();
+        let mut certificates = SortedMap::new();
         certificates.extend(owners.into_iter().map(|owner| (owner.id, owner.certified)));
         Self { view, saved_at, certificates, removals: watch::Sender::new(()) }
     }

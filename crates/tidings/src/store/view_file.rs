@@ -12,7 +12,6 @@
 //! {"removed":{"id":2,"inst                       no damage: the process was killed during this save
 //! ```
 
-use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufRead, BufReader, BufWriter, Read as _, Write};
 use std::net::SocketAddr;
@@ -28,6 +27,7 @@ use super::state_file::replace_with;
 use tidings_core::journal::line::{FORMAT, StateFileHeader, entry, with_checksum};
 use tidings_core::membership::{Epoch, Generation, Member, MemberState, NodeId, Peer};
 use tidings_core::records::{Instance, Key, PackedInstance};
+use tidings_core::sorted_map::SortedMap;
 
 pub(super) const VIEW_FILE: &str = "view.jsonl";
 
@@ -170,7 +170,7 @@ pub(super) fn is_saved_alike(a: &Member, b: &Member) -> bool {
 pub(super) struct ViewFileContent {
     /// In unix seconds; `None` if the file has no instances.
     pub(super) saved_at: Option<u64>,
-    pub(super) members: BTreeMap<NodeId, SavedMember>,
+    pub(super) members: SortedMap<NodeId, SavedMember>,
     /// How many lines were read, and how many are damaged or missing.
     pub(super) used: usize,
     pub(super) lost: u64,
@@ -179,7 +179,7 @@ pub(super) struct ViewFileContent {
 #[derive(Debug)]
 pub(super) struct SavedMember {
     pub(super) member: Arc<Member>,
-    pub(super) instances: BTreeMap<InstanceName, PackedInstance>,
+    pub(super) instances: SortedMap<InstanceName, PackedInstance>,
 }
 
 /// A line that waits for the end of its save.

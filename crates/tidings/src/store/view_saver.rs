@@ -1,7 +1,6 @@
 //! Keeps the saved view in step with the live one. A save costs what has changed since the last one, and the saver
 //! holds only pointers to the view's own records.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
@@ -15,6 +14,7 @@ use super::view_file::{
 use tidings_core::collect::CollectTree as _;
 use tidings_core::identity::Certified;
 use tidings_core::membership::NodeId;
+use tidings_core::sorted_map::{SortedMap, SortedSet};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{PackedEntry, Status, ViewReader};
 
@@ -31,7 +31,7 @@ pub(crate) struct ViewSaver {
     reader: ViewReader,
     me: NodeId,
     /// The services that may differ from `saved`.
-    changed: BTreeSet<Arc<str>>,
+    changed: SortedSet<Arc<str>>,
     saved: SavedInstances,
     /// `None` unless the file has just `saved`, and takes changes.
     file: Option<FileSizes>,
@@ -49,7 +49,7 @@ impl ViewSaver {
     pub(crate) fn new(reader: &ViewReader, me: NodeId) -> Self {
         let reader = reader.scoped(LookupScope::all());
         let saved = SavedInstances { bytes_max: VIEW_BYTES_MAX, ..SavedInstances::default() };
-        Self { reader, me, changed: BTreeSet::new(), saved, file: None, owners: Vec::new() }
+        Self { reader, me, changed: SortedSet::new(), saved, file: None, owners: Vec::new() }
     }
 
     /// Notes services that the view has published since the last call.
@@ -137,11 +137,11 @@ fn size_of_file(dir: &Path) -> Option<u64> {
 /// The instances that belong into the file.
 #[derive(Default, Debug)]
 struct SavedInstances {
-    services: BTreeMap<Arc<str>, Vec<SizedInstance>>,
+    services: SortedMap<Arc<str>, Vec<SizedInstance>>,
     /// How many instances each member has.
-    members: BTreeMap<NodeId, usize>,
+    members: SortedMap<NodeId, usize>,
     /// How many instances of each service did not fit.
-    left_out: BTreeMap<Arc<str>, usize>,
+    left_out: SortedMap<Arc<str>, usize>,
     len: usize,
     bytes: u64,
     bytes_max: u64,
@@ -168,7 +168,7 @@ impl SavedChanges {
 
 impl SavedInstances {
     /// Follows the changes of these services. The room that remains goes to the instances that were left out.
-    fn update(&mut self, changed: BTreeSet<Arc<str>>, reader: &ViewReader, me: NodeId) -> SavedChanges {
+    fn update(&mut self, changed: SortedSet<Arc<str>>, reader: &ViewReader, me: NodeId) -> SavedChanges {
         let mut changes = SavedChanges::default();
         let offered = |name: &str| {
             let is_offered = |one: &&PackedEntry| one.member.peer.id != me && one.instance.is_serving();
@@ -187,7 +187,7 @@ impl SavedInstances {
             }
         }
         // A service may have been read twice, and have changed in between.
-        let removed: BTreeSet<_> = changes.removed.iter().map(SavedInstance::identity).collect_tree();
+        let removed: SortedSet<_> = changes.removed.iter().map(SavedInstance::identity).collect_tree();
         changes.added.retain(|one| !removed.contains(&one.saved.identity()));
         changes
     }
@@ -196,7 +196,7 @@ impl SavedInstances {
     fn update_service(
         &mut self,
         name: &Arc<str>,
-        mut offered: BTreeMap<usize, SavedInstance>,
+        mut offered: SortedMap<usize, SavedInstance>,
         changes: &mut SavedChanges,
     ) {
         let mut kept = Vec::new();

@@ -10,6 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use zeroize::Zeroizing;
 
 use super::rotate::KeysError;
+use tidings_core::shared_sort::SharedSort as _;
 
 /// The cluster key of members that are started without one.
 ///
@@ -316,7 +317,7 @@ impl Keyring {
 
     pub(crate) fn rank(&self) -> (u64, u64) {
         let mut names: Vec<u64> = self.keys.iter().map(|key| key.fingerprint).collect();
-        names.sort_unstable();
+        names.sort_shared();
         names.push(self.in_use().fingerprint);
         let bytes: Vec<u8> = names.iter().flat_map(|name| name.to_le_bytes()).collect();
         (self.revision, xxh3_64(&bytes))

@@ -6,7 +6,6 @@
 //! member at once. Or a member gets a datagram that is sealed with a key of its ring that it does not use: then one of
 //! the two members has missed a change.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +17,7 @@ use super::tls::{ClusterTls, DEVELOPMENT_KEY, PemError, TlsError};
 use crate::identity::{IdentityError, MemberIdentity};
 use tidings_core::effect::StreamFailure;
 use tidings_core::membership::{NodeId, Peer};
+use tidings_core::sorted_map::SortedMap;
 use tidings_core::time::Time;
 use tidings_core::wire::{KeyringMessage, WireError, decode_ring, encode_ring};
 
@@ -226,12 +226,12 @@ pub(crate) struct Rotation {
     trust: Trust,
     cluster_tag: u32,
     changed: Time,
-    exchanged_at: BTreeMap<SocketAddr, Time>,
+    exchanged_at: SortedMap<SocketAddr, Time>,
 }
 
 impl Rotation {
     pub(crate) fn new(trust: Trust, cluster_tag: u32, now: Time) -> Self {
-        Self { trust, cluster_tag, changed: now, exchanged_at: BTreeMap::new() }
+        Self { trust, cluster_tag, changed: now, exchanged_at: SortedMap::new() }
     }
 
     pub(crate) const fn ring(&self) -> Option<&Keyring> {

@@ -9,6 +9,7 @@ use crate::identity::{
 };
 use crate::membership::NodeId;
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// How often all members are looked at.
@@ -38,10 +39,10 @@ pub struct IdentityFigures {
 pub(super) struct Audit {
     pub(super) figures: IdentityFigures,
     notices: Vec<IdentityNotice>,
-    told_at: BTreeMap<(IdentityCheck, NodeId), Time>,
+    told_at: SortedMap<(IdentityCheck, NodeId), Time>,
     next_at: Time,
     /// For each member without a forbidden record: the sum of its records and the hash of the rules at that time.
-    found_clean: BTreeMap<NodeId, (u64, u64)>,
+    found_clean: SortedMap<NodeId, (u64, u64)>,
 }
 
 impl Audit {
@@ -106,7 +107,7 @@ impl Node {
         }
         let others = self.roster.present().filter(|entry| entry.is_alive()).map(|entry| entry.peer.id);
         let mut offending = 0;
-        let mut found_clean = BTreeMap::new();
+        let mut found_clean = SortedMap::new();
         for id in others.chain([self.config.id]).collect::<Vec<_>>() {
             match self.audit_member(id) {
                 Ok(state) => drop(found_clean.insert(id, state)),

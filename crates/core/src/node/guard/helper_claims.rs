@@ -1,7 +1,6 @@
 //! One helper that reaches a suspect ends a suspicion, so a liar could keep a dead member in all views. Such a helper
 //! therefore gets a report without confirmations. An honest one disputes it, and the suspect then signs a refutation.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::effect::Outbox;
@@ -9,6 +8,7 @@ use crate::identity::{IdentityCheck, IdentityName};
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{Generation, NodeId, Peer};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::Probe;
 
@@ -23,7 +23,7 @@ const CLAIM_KEPT: Duration = Duration::from_secs(120);
 
 /// The identities that have claimed to reach a suspect, by suspect.
 #[derive(Default, Debug)]
-pub(super) struct HelperClaims(BTreeMap<(NodeId, IdentityName), HelperClaim>);
+pub(super) struct HelperClaims(SortedMap<(NodeId, IdentityName), HelperClaim>);
 
 #[derive(Clone, Copy, Debug)]
 struct HelperClaim {

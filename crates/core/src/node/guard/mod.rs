@@ -27,7 +27,6 @@ mod sets;
 mod showing;
 mod updates;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Config, Node};
@@ -39,6 +38,7 @@ use crate::identity::{
     RuleBook, RulesError, StartKeys,
 };
 use crate::membership::NodeId;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
 pub use audit::IdentityFigures;
@@ -107,7 +107,7 @@ pub(super) struct Guard {
 
     credentials: Credentials,
     names: names::NameHolders,
-    over_quota: BTreeSet<IdentityName>,
+    over_quota: SortedSet<IdentityName>,
     partial_sets: sets::PartialSets,
     signatures: updates::UpdateSignatures,
     own_probes: own_probes::OwnProbes,
@@ -182,7 +182,7 @@ impl Node {
             rule_status: rule_status::RuleStatus::new(own_root, allows_default_policy),
             credentials: Credentials::default(),
             names: names::NameHolders::default(),
-            over_quota: BTreeSet::new(),
+            over_quota: SortedSet::new(),
             partial_sets: sets::PartialSets::default(),
             signatures: updates::UpdateSignatures::default(),
             own_probes: own_probes::OwnProbes::default(),

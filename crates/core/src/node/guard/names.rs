@@ -1,6 +1,5 @@
 //! A member's name belongs to the identity that had it first. A member of another identity is shown with its id.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::identity::IdentityCheck;
@@ -8,6 +7,7 @@ use crate::membership::NodeId;
 use crate::membership::roster::{MEMBERS_MAX, Roster};
 use crate::node::Node;
 use crate::records::MemberRecord;
+use crate::sorted_map::{SortedMap, SortedSet};
 
 /// How much of its name a renamed member keeps. With its id, that still fits a DNS label.
 const KEPT_BYTES_MAX: usize = 46;
@@ -15,8 +15,8 @@ const KEPT_BYTES_MAX: usize = 46;
 #[derive(Default, Debug)]
 pub(super) struct NameHolders {
     /// The latest member with each name. The names are in lower case, because DNS does not tell the cases apart.
-    holders: BTreeMap<String, NodeId>,
-    renamed: BTreeSet<NodeId>,
+    holders: SortedMap<String, NodeId>,
+    renamed: SortedSet<NodeId>,
 }
 
 impl NameHolders {

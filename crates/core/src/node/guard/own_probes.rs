@@ -1,6 +1,5 @@
 //! A report about another member may be a lie, so this member believes it only after its own probes.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::effect::Outbox;
@@ -9,6 +8,7 @@ use crate::membership::history::Observation;
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{Generation, NodeId};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::Probe;
 
@@ -24,10 +24,10 @@ const PASSED_ON_KEPT: Duration = Duration::from_secs(30);
 /// The reports that are being checked, and those that were checked lately, by their subjects.
 #[derive(Default, Debug)]
 pub(super) struct OwnProbes {
-    open: BTreeMap<NodeId, ReportCheck>,
-    disproved: BTreeMap<NodeId, (StatusUpdate, Time)>,
+    open: SortedMap<NodeId, ReportCheck>,
+    disproved: SortedMap<NodeId, (StatusUpdate, Time)>,
     /// The highest generation and version that was passed on unchecked.
-    passed_on: BTreeMap<NodeId, ((Generation, u64), Time)>,
+    passed_on: SortedMap<NodeId, ((Generation, u64), Time)>,
 }
 
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 //! They travel in datagrams, part by part. A stream would need certificates that are valid by both clocks, and a member
 //! without one would go on gossiping with a revoked member.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +12,7 @@ use crate::effect::Outbox;
 use crate::identity::{IdentityName, RuleBook};
 use crate::membership::Peer;
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{RULE_PART_BYTES, RULE_PARTS_AT_ONCE, RulePart, RulePartsWanted, decode_rules, encode_rules};
 
@@ -35,8 +36,8 @@ const FORMER_MAX: usize = 4;
 
 #[derive(Default, Debug)]
 pub(super) struct RuleExchange {
-    fetches: BTreeMap<IdentityName, RulesFetch>,
-    fetched_at: BTreeMap<(IdentityName, u64), Time>,
+    fetches: SortedMap<IdentityName, RulesFetch>,
+    fetched_at: SortedMap<(IdentityName, u64), Time>,
     former: VecDeque<u64>,
     /// This member's rules as they were last served, with their hash.
     encoded: Option<(u64, Bytes)>,
@@ -48,7 +49,7 @@ struct RulesFetch {
     hash: u64,
     /// Known with the first part.
     count: Option<u16>,
-    parts: BTreeMap<u16, Bytes>,
+    parts: SortedMap<u16, Bytes>,
     awaited: Vec<u16>,
     asked_at: Time,
     progress_at: Time,

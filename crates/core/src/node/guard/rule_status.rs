@@ -1,7 +1,7 @@
 //! What an operator must know of the rules: which members have them, whether this one refuses others, and whether a new
 //! member could still verify them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::Guard;
@@ -10,6 +10,8 @@ use crate::identity::{IdentityNotice, RootCertificate, RulesSignature};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::node::records::survey::{ASK_AGAIN_AFTER, SURVEYED_AT_ONCE};
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// The most refused rules that are remembered. One is enough for the report.
@@ -34,14 +36,14 @@ pub struct RefusedRules {
 #[derive(Debug)]
 pub(super) struct RuleStatus {
     /// Why the rules with a hash were refused.
-    refusals: BTreeMap<u64, String>,
+    refusals: SortedMap<u64, String>,
     /// Why those of a seed were.
     refusal_of_seed: Option<String>,
     allows_default_policy: bool,
     own_root: Option<RootCertificate>,
     former_roots: VecDeque<u64>,
     is_survey_due: bool,
-    asked_at: BTreeMap<NodeId, Time>,
+    asked_at: SortedMap<NodeId, Time>,
 }
 
 impl RuleStatus {
@@ -87,8 +89,8 @@ impl Guard {
 impl Node {
     /// Whether each other member has the rules of this one, by its latest datagram. Members that have left, or have no
     /// identity, are not listed.
-    pub fn members_with_rules(&self) -> BTreeMap<NodeId, bool> {
-        let mut all = BTreeMap::new();
+    pub fn members_with_rules(&self) -> SortedMap<NodeId, bool> {
+        let mut all = SortedMap::new();
         let Some(guard) = &self.guard else { return all };
         let listed = self.roster.iter().filter(|(_, entry)| entry.state != MemberState::Left);
         let known = listed.filter_map(|(id, _)| Some((id, guard.credentials.valid(id)?)));
@@ -110,7 +112,7 @@ impl Node {
         let mut lacking: Vec<Peer> = lacking.filter_map(|(id, _)| self.present(id)).collect();
         let Some(asked_at) = self.guard.as_mut().map(|guard| &mut guard.rule_status.asked_at) else { return };
         lacking.retain(|peer| asked_at.get(&peer.id).is_none_or(|at| now.since(*at) >= ASK_AGAIN_AFTER));
-        lacking.sort_by_key(|peer| asked_at.get(&peer.id).copied());
+        lacking.sort_shared_by_key(|peer| asked_at.get(&peer.id).copied());
         lacking.truncate(SURVEYED_AT_ONCE);
         asked_at.extend(lacking.iter().map(|peer| (peer.id, now)));
         lacking.iter().for_each(|peer| self.request_fingerprints(peer, out));

@@ -1,6 +1,5 @@
 //! Checks fetched records all at once: with them, this member must have a set that the owner has signed.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::UNPROVEN;
@@ -15,6 +14,8 @@ use crate::node::records::storing::StoreResult;
 use crate::records::Key;
 use crate::records::anti_entropy::delta_bytes;
 use crate::records::table::SINGLE_PROOFS_MAX;
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::{BodyRef, Delta, DeltaRequest, Proof, Record, RecordBody};
 
@@ -26,7 +27,7 @@ const NEXT_PART_WITHIN: Duration = Duration::from_secs(10);
 
 /// The first parts of deltas that did not fit into one answer, by their owner and their sender.
 #[derive(Default, Debug)]
-pub(super) struct PartialSets(BTreeMap<(NodeId, NodeId), PartialSet>);
+pub(super) struct PartialSets(SortedMap<(NodeId, NodeId), PartialSet>);
 
 #[derive(Debug)]
 struct PartialSet {
@@ -63,10 +64,10 @@ impl PartialSets {
 }
 
 fn keep_latest_of_each_key(records: &mut Vec<Record>) {
-    records.sort_by_key(|record| record.version);
+    records.sort_shared_by_key(|record| record.version);
     let mut keys: Vec<_> = records.iter().map(|record| record.key.as_str()).zip(0..).collect();
-    keys.sort();
-    let replaced: BTreeSet<usize> = keys.windows(2).filter(|two| two[0].0 == two[1].0).map(|two| two[0].1).collect();
+    keys.sort_shared();
+    let replaced: SortedSet<usize> = keys.windows(2).filter(|two| two[0].0 == two[1].0).map(|two| two[0].1).collect();
     let mut positions = 0..;
     records.retain(|_| positions.next().is_some_and(|at| !replaced.contains(&at)));
 }
@@ -155,7 +156,7 @@ impl Node {
             return false;
         }
         let mut set = SetHash::default();
-        let mut replaced = BTreeSet::new();
+        let mut replaced = SortedSet::new();
         for record in &delta.records {
             let Some(body) = proof::body_of(record) else { return false };
             if let Some(((stored, _), BodyRef::Live(_), _)) = self.table.body(delta.owner, &record.key) {

@@ -1,6 +1,5 @@
 //! The policy decides which of the stored records the program is told about.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::effect::{GoneReason, Report};
@@ -8,6 +7,7 @@ use crate::identity::{AccessRules, Forbidden, IdentityCheck, IdentityRight, Inst
 use crate::membership::NodeId;
 use crate::node::Node;
 use crate::records::{Instance, Key, PackedInstance};
+use crate::sorted_map::SortedMap;
 
 impl Node {
     /// Checks that the policy lets this member publish an instance. A member that may not know the policy yet takes
@@ -55,7 +55,7 @@ impl Node {
         if !guard.enforces(IdentityCheck::Policy) {
             return;
         }
-        let mut permissions = BTreeMap::new();
+        let mut permissions = SortedMap::new();
         for report in reports.split_off(first) {
             let (Report::Up { owner, .. } | Report::Changed { owner, .. } | Report::Down { owner, .. }) = report else {
                 reports.push(report);

@@ -1,18 +1,17 @@
 //! Signs status updates, and checks their authors.
 
-use std::collections::BTreeMap;
-
 use crate::effect::Outbox;
 use crate::identity::{IdentityCheck, IdentityRight, Purpose, Signature};
 use crate::membership::history::Observation;
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::wire::{STATUS_UPDATE_BYTES_MAX, SignedUpdate, SuspicionNotice, bytes_to_sign};
 
 /// The checked signatures of the latest report and of the latest refutation about each member.
 #[derive(Default, Debug)]
-pub(super) struct UpdateSignatures(BTreeMap<(NodeId, bool), (StatusUpdate, Signature)>);
+pub(super) struct UpdateSignatures(SortedMap<(NodeId, bool), (StatusUpdate, Signature)>);
 
 impl UpdateSignatures {
     pub(super) fn retain(&mut self, is_known: impl Fn(NodeId) -> bool) {

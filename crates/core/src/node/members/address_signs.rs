@@ -1,13 +1,13 @@
 //! Signs that an advertised address is wrong, or that a NAT in front of it has stale entries: datagrams come from a
 //! member, but those to its address do not arrive. The signs are only for the operator. No address follows from them.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::membership::roster::RosterEntry;
 use crate::membership::{MemberState, NodeId};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// How long a sign counts.
@@ -19,7 +19,7 @@ const ANSWERS_WITHOUT_GOSSIP_MIN: u32 = 3;
 #[derive(Default, Debug)]
 pub(in crate::node) struct AddressSigns {
     /// The members that are not reached, but whose gossip comes from another address than they advertise.
-    heard_elsewhere: BTreeMap<NodeId, (SocketAddr, Time)>,
+    heard_elsewhere: SortedMap<NodeId, (SocketAddr, Time)>,
     /// The answer to a Hello goes to the address that the Hello came from, and gossip to the advertised one.
     answers_without_gossip: u32,
     answered_at: Time,

@@ -1,7 +1,6 @@
 //! Forgets members that have been gone for long, and members that an operator declares gone. In the second case this
 //! member first checks that the member really is gone, and then publishes it, even while it suspects a partition.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::effect::{Event, ForgetRefusal, GoneReason, InputError, Outbox};
@@ -10,6 +9,7 @@ use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::status_update::Finding;
 use crate::membership::{MemberState, NodeId};
 use crate::node::Node;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
 /// Limit on the members that are being forgotten at once. Further requests are refused and counted.
@@ -25,7 +25,7 @@ pub(super) const ALIVE_WITHIN: Duration = Duration::from_millis(1_500);
 #[derive(Default, Debug)]
 pub(super) struct Forgetting {
     /// Members that an operator declared gone, while that is being checked.
-    requested: BTreeSet<NodeId>,
+    requested: SortedSet<NodeId>,
     /// No member has been absent since before this time.
     oldest_absent: Time,
 }

@@ -1,7 +1,5 @@
 //! What follows from the list of members that another member sends, in a join or in anti-entropy.
 
-use std::collections::BTreeMap;
-
 use crate::effect::Outbox;
 use crate::identity::IdentityCheck;
 use crate::membership::roster::RosterEntry;
@@ -9,6 +7,7 @@ use crate::membership::status_update::{Finding, MemberStatus, StatusUpdate};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::node::guard::UNPROVEN;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{ListedMember, ListedState, MemberBuckets};
 
@@ -80,7 +79,7 @@ impl Node {
             return Vec::new();
         }
         self.handle_member_list(now, theirs, from, out);
-        let theirs: BTreeMap<_, _> = theirs.iter().map(|listed| (listed.peer.id, listed)).collect();
+        let theirs: SortedMap<_, _> = theirs.iter().map(|listed| (listed.peer.id, listed)).collect();
         self.examine_unlisted(now, buckets, &theirs, out);
         let mut ours = self.responder().members_in(buckets);
         ours.retain(|listed| theirs.get(&listed.peer.id) != Some(&listed));
@@ -92,7 +91,7 @@ impl Node {
         &mut self,
         now: Time,
         buckets: &MemberBuckets,
-        theirs: &BTreeMap<NodeId, &ListedMember>,
+        theirs: &SortedMap<NodeId, &ListedMember>,
         out: &mut Outbox,
     ) {
         let compared = self.roster.present().map(|entry| entry.peer.id).filter(|id| buckets.contains(*id));

@@ -4,12 +4,12 @@
 //! that. The probes of a measurement are ordinary ones for their receivers. The detector of this member does not wait
 //! for them: a lost one raises no suspicion, and a slow one changes no timeout.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::effect::{InputError, Outbox};
 use crate::membership::{NodeId, Peer};
 use crate::node::{Node, Tuning};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::Probe;
 
@@ -43,7 +43,7 @@ pub(super) struct Measurement {
     next_at: Time,
     until: Time,
     /// The probes without an answer, by their numbers.
-    unanswered: BTreeMap<u32, TimedProbe>,
+    unanswered: SortedMap<u32, TimedProbe>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -107,7 +107,7 @@ impl Node {
             turn: 0,
             next_at: now,
             until,
-            unanswered: BTreeMap::new(),
+            unanswered: SortedMap::new(),
         });
         Ok(())
     }

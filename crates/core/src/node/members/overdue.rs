@@ -4,11 +4,11 @@
 //! member shows that its observer suspects a partition. All overdue members therefore count as lost together. Otherwise
 //! one member that got a report late would declare the other side down for all.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::membership::NodeId;
 use crate::membership::roster::{Roster, RosterEntry};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// How long the final checks may take after `evict_after`.
@@ -18,7 +18,7 @@ const OVERDUE_AFTER: Duration = Duration::from_secs(15);
 #[derive(Default, Debug)]
 pub(super) struct OverdueMembers {
     /// Each with the time since which it is unreachable. It stays overdue until that changes, or it is heard from.
-    members: BTreeMap<NodeId, Time>,
+    members: SortedMap<NodeId, Time>,
     /// For how long a member has been unreachable when it becomes overdue.
     overdue_at_age: Duration,
     /// When this member last stalled or reached no other. The wait begins again then, because the same trouble may

@@ -3,7 +3,6 @@
 //! its workers.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,8 @@ use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId};
 use crate::node::Node;
 use crate::records::MemberTags;
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 
 /// Minimum number of members that must become unreachable together before a partition is suspected.
@@ -38,7 +39,7 @@ pub const PAIR_HOLD: Duration = Duration::from_secs(600);
 pub(super) struct SuspectedPartition {
     since: Option<Time>,
     /// Members that became unreachable together, so that a partition may be the cause.
-    lost_together: BTreeSet<NodeId>,
+    lost_together: SortedSet<NodeId>,
     /// Their number, where a parent counts as one with its workers.
     lost_parents: usize,
     overdue: OverdueMembers,
@@ -150,11 +151,11 @@ impl Node {
 }
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
-fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
+fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &OverdueMembers) -> SortedSet<NodeId> {
     if !may_be_partition(roster, own.zone) {
-        return BTreeSet::new();
+        return SortedSet::new();
     }
-    let mut zones = BTreeMap::<&str, Option<Vec<(Duration, NodeId)>>>::new();
+    let mut zones = SortedMap::<&str, Option<Vec<(Duration, NodeId)>>>::new();
     let mut lost = Vec::new();
     let mut present = Vec::new();
     for entry in roster.present().filter(|entry| !entry.has_ended()) {
@@ -174,7 +175,7 @@ fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &O
     let count = |members: &[NodeId]| count_parents(roster, own, members.iter().copied());
     let of_zones =
         zones.into_values().flatten().map(largest_together).filter(|together| count(together) >= PARTITION_MEMBERS_MIN);
-    let mut found: BTreeSet<NodeId> = of_zones.flatten().collect();
+    let mut found: SortedSet<NodeId> = of_zones.flatten().collect();
     let together = largest_together(lost);
     let lost = count(&together);
     if lost >= PARTITION_MEMBERS_MIN && lost * PARTITION_SHARE > count(&present) {
@@ -191,7 +192,7 @@ fn count_parents(roster: &Roster, own: OwnPlace<'_>, members: impl ExactSizeIter
     }
     let parent_of = |id| parent_in(&roster.get(id)?.reported_record()?.tags);
     let parents = members.map(|id| parent_of(id).unwrap_or(id));
-    parents.filter(|parent| *parent != own.parent).collect::<BTreeSet<_>>().len()
+    parents.filter(|parent| *parent != own.parent).collect::<SortedSet<_>>().len()
 }
 
 fn parent_in(tags: &MemberTags) -> Option<NodeId> {
@@ -209,7 +210,7 @@ fn may_be_partition(roster: &Roster, own_zone: &str) -> bool {
 
 /// Whether another zone has unreachable members, and none that runs and can be reached.
 fn is_any_zone_unreachable(roster: &Roster, own_zone: &str) -> bool {
-    let mut zones: BTreeSet<_> = roster.unreachable().map(zone_of).collect();
+    let mut zones: SortedSet<_> = roster.unreachable().map(zone_of).collect();
     zones.remove("");
     zones.remove(own_zone);
     let mut others = roster.present().filter(|entry| entry.state != MemberState::Unreachable && !entry.has_ended());
@@ -227,7 +228,7 @@ fn zone_of(entry: &RosterEntry) -> &str {
 /// The members on each side of the partition, as this member sees them.
 fn sides(roster: &Roster, own_zone: &Arc<str>) -> Partition {
     let mut partition = Partition { reachable: 1, ..Partition::default() };
-    let mut zones = BTreeMap::<Arc<str>, (usize, usize)>::new();
+    let mut zones = SortedMap::<Arc<str>, (usize, usize)>::new();
     let mut count = |zone: &Arc<str>, is_lost: bool| {
         if !zone.is_empty() {
             let (lost, kept) = zones.entry(Arc::clone(zone)).or_default();
@@ -251,7 +252,7 @@ fn sides(roster: &Roster, own_zone: &Arc<str>) -> Partition {
         }
     }
     for names in [&mut partition.unreachable_names, &mut partition.reachable_names] {
-        names.sort_unstable();
+        names.sort_shared();
         names.truncate(PARTITION_NAMES_MAX);
     }
     partition.zones = zones.into_iter().take(PARTITION_ZONES_MAX).collect();
@@ -262,7 +263,7 @@ fn sides(roster: &Roster, own_zone: &Arc<str>) -> Partition {
 /// whole group may take longer: a few members that are cut off notice one after another that they do not reach the
 /// others, which takes up to half a minute over long distances.
 fn largest_together(mut lost: Vec<(Duration, NodeId)>) -> Vec<NodeId> {
-    lost.sort_unstable_by_key(|(lost_for, id)| (Reverse(*lost_for), *id));
+    lost.sort_shared_by_key(|(lost_for, id)| (Reverse(*lost_for), *id));
     let groups = lost.chunk_by(|before, next| before.0 - next.0 <= LOST_TOGETHER_WITHIN);
     groups.max_by_key(|group| group.len()).unwrap_or_default().iter().map(|(_, id)| *id).collect()
 }

@@ -1,11 +1,11 @@
 //! Pauses: measures the stalls of this member, tells its predecessors of them, and hands out the host probes.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::detector::{MeasuredStall, STALL_MIN};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{Probe, StallFigureList};
 
@@ -41,7 +41,7 @@ impl Node {
     }
 
     /// The known stall figures that are not zero: those of this member and of its near successors on the ring.
-    pub fn stall_figures(&self) -> BTreeMap<NodeId, Duration> {
+    pub fn stall_figures(&self) -> SortedMap<NodeId, Duration> {
         let stalls = &self.detector.stalls;
         let own = (self.config.id, stalls.own.figure());
         stalls.of_others().chain([own]).filter(|(_, figure)| !figure.is_zero()).collect()

@@ -3,12 +3,11 @@
 //! Each member decides this from its own list. A replaced member that still runs begins a new generation when it is
 //! reached again, and both then warn that they share a name.
 
-use std::collections::BTreeMap;
-
 use crate::effect::Outbox;
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{Epoch, MemberState, Peer};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// How strong the claim of a member to its name is. The larger claim wins.
@@ -42,7 +41,7 @@ impl Node {
 fn predecessors(roster: &Roster, own_name: &str) -> Vec<Peer> {
     let claims = || roster.iter().filter_map(|(_, entry)| Some((name_of(entry)?, claim_of(entry)?, *entry.peer)));
     let lost: Vec<_> = claims().filter(|(_, claim, _)| *claim != NameClaim::Live).collect();
-    let mut strongest: BTreeMap<_, _> = lost.iter().map(|(name, claim, _)| (*name, *claim)).collect();
+    let mut strongest: SortedMap<_, _> = lost.iter().map(|(name, claim, _)| (*name, *claim)).collect();
     for (name, claim) in claims().map(|(name, claim, _)| (name, claim)).chain([(own_name, NameClaim::Live)]) {
         if let Some(known) = strongest.get_mut(name) {
             *known = claim.max(*known);

@@ -1,7 +1,6 @@
 //! A member that has published messages leaves only when the reachable members have them. Its last message says that
 //! none follows, so their subscribers need no notice.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,6 +10,7 @@ use crate::membership::NodeId;
 use crate::messaging::limits::SPREAD_WAIT_MAX;
 use crate::messaging::log::MessageLog;
 use crate::node::Node;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 use crate::wire::MessagingSection;
 
@@ -23,7 +23,7 @@ const NEXT_ROUND_AFTER: Duration = Duration::from_millis(40);
 pub(super) struct Departure {
     ends_at: Time,
     /// The members that may lack a message.
-    unconfirmed: BTreeSet<NodeId>,
+    unconfirmed: SortedSet<NodeId>,
     /// The members that this round has yet to ask.
     to_ask: Vec<NodeId>,
     asks_at: Time,

@@ -1,6 +1,6 @@
 //! Publishes messages, passes them on along the gossip tree, and gives them to the program in order.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use crate::messaging::log::{HeldMessage, LogStep, MessageLog};
 use crate::messaging::{Message, MessagingError, MessagingEvent, Missed, MissedReason, TopicRights};
 use crate::node::Node;
 use crate::rate_limit::TokenBucket;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{MESSAGES_ROOM, MessagingSection, SenderId, SentMessage};
 
@@ -31,13 +32,13 @@ pub(super) struct Spreading {
     /// Each message with the end of the part of the ring that gets it.
     due: VecDeque<(u64, HeldMessage)>,
     /// The senders with a message that the policy forbade, each with the hash of the rules at that time.
-    forbidden: BTreeMap<SenderId, u64>,
+    forbidden: SortedMap<SenderId, u64>,
 }
 
 impl Spreading {
     pub(super) fn new(now: Time) -> Self {
         let rate = TokenBucket::new(MESSAGES_PER_SECOND, MESSAGES_PER_SECOND, now);
-        Self { rate, due: VecDeque::new(), forbidden: BTreeMap::new() }
+        Self { rate, due: VecDeque::new(), forbidden: SortedMap::new() }
     }
 
     pub(super) fn has_due(&self) -> bool {

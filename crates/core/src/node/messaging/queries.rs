@@ -17,6 +17,7 @@ use crate::messaging::{
 };
 use crate::node::Node;
 use crate::rate_limit::TokenBucket;
+use crate::shared_sort::SharedSort as _;
 use crate::time::Time;
 use crate::wire::{MessagingSection, ReplyPart, SenderId};
 
@@ -67,7 +68,7 @@ impl Node {
         }
         self.messaging.queries.rate.take(now);
         self.counters.queries_asked += 1;
-        query.members.sort_unstable();
+        query.members.sort_shared();
         query.members.dedup();
         let mut starts = Vec::new();
         for member in std::mem::take(&mut query.members) {

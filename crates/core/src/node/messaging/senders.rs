@@ -1,12 +1,12 @@
 //! Decides whose messages are taken.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::membership::NodeId;
 use crate::messaging::MissedReason;
 use crate::messaging::log::{HeldMessage, MessageLog};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{LogPosition, SenderId};
 
@@ -16,7 +16,7 @@ const STRANGERS_MAX: usize = 4_096;
 /// The senders whose messages cannot be taken, because their credential is unknown or there are too many senders. Each
 /// has its highest number, so that others do not serve its messages again and again, and the time of that number.
 #[derive(Default, Debug)]
-pub(super) struct Strangers(BTreeMap<SenderId, (u64, Time)>);
+pub(super) struct Strangers(SortedMap<SenderId, (u64, Time)>);
 
 impl Strangers {
     pub(super) fn highest_of(&self, sender: SenderId) -> u64 {

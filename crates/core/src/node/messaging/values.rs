@@ -1,6 +1,5 @@
 //! A value is a record of its member. This file publishes the own ones, and keeps the view of all.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -13,6 +12,7 @@ use crate::node::Node;
 use crate::rate_limit::TokenBucket;
 use crate::records::batch::Batch;
 use crate::records::{Key, Owner, check_name};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::{BodyRef, RecordBody, decode_value, encode_value};
 
@@ -23,9 +23,9 @@ pub(super) struct Values {
     batch: Batch,
     view: ValueView,
     /// The keys of all records with values, also of members that are down, each with the size of its value.
-    stored: BTreeMap<NodeId, BTreeMap<Key, usize>>,
+    stored: SortedMap<NodeId, SortedMap<Key, usize>>,
     /// The records that the view has yet to follow.
-    changed: BTreeSet<(NodeId, Key)>,
+    changed: SortedSet<(NodeId, Key)>,
 }
 
 impl Values {
@@ -34,8 +34,8 @@ impl Values {
             rate: TokenBucket::new(VALUE_CHANGES_PER_SECOND, 2 * VALUES_MAX as u32, now),
             batch: Batch::new(now),
             view: ValueView::default(),
-            stored: BTreeMap::new(),
-            changed: BTreeSet::new(),
+            stored: SortedMap::new(),
+            changed: SortedSet::new(),
         }
     }
 
@@ -107,7 +107,7 @@ impl Node {
             match () {
                 () if count > VALUES_MAX => return Err(MessagingError::TooManyValues),
                 () if bytes > ALL_VALUES_BYTES_MAX => return Err(MessagingError::ValuesTooLarge(bytes)),
-                () if count > own.map_or(0, BTreeMap::len) && self.free_records() == 0 => {
+                () if count > own.map_or(0, SortedMap::len) && self.free_records() == 0 => {
                     return Err(MessagingError::NoRoom);
                 }
                 () => {}

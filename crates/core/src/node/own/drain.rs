@@ -5,7 +5,6 @@
 //! records to each member directly, in notices. A member answers each notice with a receipt once it has stored the
 //! records. Its driver may delay that receipt while calls are open. Unreachable members are not waited for.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,8 @@ use crate::membership::{MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::records::batch::BULK_MIN;
 use crate::records::{Instance, InstanceStatus, Key, PackedInstance, RecordContent};
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::{NOTICE_RECORDS_BYTES_MAX, Record, RecordBody, WireError, encode_instance};
 
@@ -39,13 +40,13 @@ struct DirectNotice {
     datagrams: Vec<Vec<Key>>,
     /// The number of the first of these datagrams. The others have the numbers that follow.
     first: u32,
-    waiting: BTreeMap<NodeId, NoticeProgress>,
+    waiting: SortedMap<NodeId, NoticeProgress>,
     /// The waiting members, in the order in which they get their next datagrams.
-    queue: BTreeSet<(Time, NodeId)>,
+    queue: SortedSet<(Time, NodeId)>,
     /// Members that the present input has found unreachable or gone.
     lost: Vec<NodeId>,
     confirmed: usize,
-    unreachable: BTreeMap<NodeId, UnconfirmedMember>,
+    unreachable: SortedMap<NodeId, UnconfirmedMember>,
     until: Time,
     next_at: Time,
     is_over: bool,
@@ -198,11 +199,11 @@ impl Node {
             instance,
             datagrams: parcels,
             first,
-            waiting: BTreeMap::new(),
-            queue: BTreeSet::new(),
+            waiting: SortedMap::new(),
+            queue: SortedSet::new(),
             lost: Vec::new(),
             confirmed: 0,
-            unreachable: BTreeMap::new(),
+            unreachable: SortedMap::new(),
             until,
             next_at: now,
             is_over: false,
@@ -352,7 +353,7 @@ impl Node {
             let silent = notice.waiting.keys().filter_map(|id| self.roster.get(*id));
             let silent = silent.map(|entry| self.unconfirmed(*entry.peer, UnconfirmedReason::Silent));
             let mut unconfirmed: Vec<_> = notice.unreachable.into_values().chain(silent).collect();
-            unconfirmed.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+            unconfirmed.sort_shared_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
             let result = Arc::new(DeliveryResult { confirmed: notice.confirmed, unconfirmed });
             out.events.push(Event::Drained { instance: notice.instance, result });
         }

@@ -1,6 +1,5 @@
 //! Joining: fetches all records from a member that is ready, or finds out that this member is the first of its cluster.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use crate::node::Node;
 use crate::node::records::open_requests::OpenRequest;
 use crate::records::anti_entropy::{DELTA_BYTES_MAX, PAGE_BYTES_MAX};
 use crate::records::table::BUCKETS;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest, FrameRequest};
 
@@ -102,7 +102,7 @@ pub(in crate::node) struct Joining {
     joined_at: Option<Time>,
     ready_at: Option<Time>,
     /// Members with the same name as this one, and whether they had it when this one joined.
-    namesakes: BTreeMap<NodeId, bool>,
+    namesakes: SortedMap<NodeId, bool>,
     /// Whether the operator was warned that no seed answers.
     has_warned: bool,
 }
@@ -125,7 +125,7 @@ impl Joining {
             may_start_alone: false,
             joined_at: None,
             ready_at: None,
-            namesakes: BTreeMap::new(),
+            namesakes: SortedMap::new(),
             has_warned: false,
         }
     }

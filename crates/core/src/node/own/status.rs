@@ -6,8 +6,6 @@
 //! calls only to lose them in its next outage. A member that was answered all the time meets the rule with its next
 //! probe, so a wrong report costs it a round trip. A relapse causes no wait if a service depends on the member.
 
-use std::collections::BTreeSet;
-
 use crate::detector::DetectorMechanism;
 use crate::effect::Outbox;
 use crate::membership::history::Observation;
@@ -15,6 +13,7 @@ use crate::membership::status_update::{Finding, INCARNATION_MAX, MemberStatus, S
 use crate::membership::{Generation, NodeId, Peer};
 use crate::node::Node;
 use crate::rate_limit::TokenBucket;
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 use crate::wire::InstanceNames;
 use crate::wire::SuspicionNotice;
@@ -163,7 +162,7 @@ impl Node {
     /// Whether this member serves a service that has no substitute on another member. A member that has only just
     /// returned does not count: it may have failed again together with this one, which would not know that yet.
     fn has_last_instance(&self, now: Time) -> bool {
-        let mut alone: BTreeSet<_> = self.served_by(self.config.id).collect();
+        let mut alone: SortedSet<_> = self.served_by(self.config.id).collect();
         // Suspects count, because a member that is cut off suspects all others.
         let is_well = |status: MemberStatus| !status.finding.is_failure() && !status.has_returned_lately(now);
         let others = self.roster.present().filter(|entry| is_well(entry.status));

@@ -4,7 +4,6 @@
 //! are. That member may still be fetching the records itself, and is then asked again. One request is open at a time,
 //! for all backlogs together, so each record arrives once.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::exchange::{next_round, remaining_wants};
@@ -15,6 +14,7 @@ use crate::node::Node;
 use crate::records::batch::BULK_MIN;
 use crate::records::table::RecordTable;
 use crate::records::{Owner, Version};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest};
 
@@ -38,7 +38,7 @@ const OWNERS_PER_FETCH_MAX: usize = 64;
 /// The backlogs of this member, at most one for each known member.
 #[derive(Debug)]
 pub(in crate::node) struct Backlogs {
-    by_owner: BTreeMap<NodeId, Backlog>,
+    by_owner: SortedMap<NodeId, Backlog>,
     /// The owner whose source was asked last. The sources take turns.
     turn: NodeId,
     /// Whether records may be missing that no request was sent for.
@@ -72,7 +72,7 @@ impl Backlog {
 impl Backlogs {
     pub(super) const fn new(now: Time) -> Self {
         Self {
-            by_owner: BTreeMap::new(),
+            by_owner: SortedMap::new(),
             turn: NodeId(0),
             is_pending: false,
             is_fetching: false,

@@ -7,7 +7,6 @@
 //! travel like rumors, and never delay them: along the gossip tree, to the successor on the ring, to a random member,
 //! and once more on a later datagram.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -17,6 +16,7 @@ use crate::effect::{InputError, Outbox};
 use crate::histogram::Histogram;
 use crate::membership::{Epoch, NodeId, Peer};
 use crate::node::Node;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{CanaryMessage, DatagramBuilder};
 
@@ -61,7 +61,7 @@ impl LatestCanary {
 /// The latest canaries, and how long they took.
 #[derive(Default, Debug)]
 pub(super) struct Canaries {
-    seen: BTreeMap<NodeId, LatestCanary>,
+    seen: SortedMap<NodeId, LatestCanary>,
     made: u32,
     /// The ages of other members' canaries when they first arrived here.
     ages: Histogram,

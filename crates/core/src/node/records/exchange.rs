@@ -1,6 +1,5 @@
 //! Requests and answers over streams: anti-entropy, missing records, and the contents of large records.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use bytes::Bytes;
@@ -16,6 +15,7 @@ use crate::membership::{MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::node::guard::UNPROVEN;
 use crate::records::anti_entropy::{AntiEntropyStep, GAP_MAX, PAGE_BYTES_MAX, ROUNDS_MAX, delta_bytes, plan_exchange};
+use crate::sorted_map::SortedSet;
 use crate::time::Time;
 use crate::wire::{
     Delta, DeltaRequest, Differences, FrameRequest, FrameResponse, MemberBuckets, MemberSums, OwnerDigest, Record,
@@ -422,7 +422,7 @@ impl Node {
         if let Some(own) = digests.iter().find(|digest| digest.owner == self.owner()) {
             self.on_own_version(now, own.highest, out);
         }
-        let buckets: BTreeSet<_> = buckets.into_iter().collect();
+        let buckets: SortedSet<_> = buckets.into_iter().collect();
         let is_welcome = |digest: &OwnerDigest| match self.roster.get(digest.owner.id) {
             Some(entry) if entry.peer.epoch() >= digest.owner.epoch => {
                 entry.peer.epoch() == digest.owner.epoch && entry.state != MemberState::Left

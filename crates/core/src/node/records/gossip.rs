@@ -1,6 +1,5 @@
 //! Gossip: sends new records and status updates to the other members, and repeats them on later datagrams.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -16,6 +15,7 @@ use crate::records::rumors::Rumors;
 use crate::records::spare_copies::SpareCopies;
 use crate::records::table::RecordTable;
 use crate::records::{Key, Owner, Version};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{BodyRef, DatagramBuilder, Fingerprints, Record, RecordBody, STATUS_UPDATE_BYTES_MAX, rumor_bytes};
 
@@ -65,11 +65,11 @@ pub(in crate::node) struct Gossip {
     spare_copies: SpareCopies,
     updates: Rumors<(NodeId, Generation)>,
     /// When each member was last sent the latest status updates because its fingerprints differed.
-    recent_updates_sent_at: BTreeMap<NodeId, Time>,
+    recent_updates_sent_at: SortedMap<NodeId, Time>,
     /// Until when the latest status update spreads, if it is a refutation.
     refutation_spreads_until: Time,
     /// Leave messages to pass on, and when they arrived. The other records of their senders are deleted already.
-    leave_messages: BTreeMap<NodeId, (Time, Record)>,
+    leave_messages: SortedMap<NodeId, (Time, Record)>,
     /// When this member repeats its own leave message.
     own_leave_repeats_at: Vec<Time>,
     /// The fingerprints over records and over members that arrived last, from any member.
@@ -84,9 +84,9 @@ impl Gossip {
             records: Rumors::default(),
             spare_copies: SpareCopies::new(now),
             updates: Rumors::default(),
-            recent_updates_sent_at: BTreeMap::new(),
+            recent_updates_sent_at: SortedMap::new(),
             refutation_spreads_until: now,
-            leave_messages: BTreeMap::new(),
+            leave_messages: SortedMap::new(),
             own_leave_repeats_at: Vec::new(),
             last_heard: None,
             flushed_at: now,
@@ -238,7 +238,7 @@ fn is_urgent(subject: NodeId, me: NodeId, roster: &Roster) -> bool {
 /// Encodes a record for a rumor; `None` if the record is no longer stored.
 fn encode_rumor(
     table: &RecordTable,
-    leave_messages: &BTreeMap<NodeId, (Time, Record)>,
+    leave_messages: &SortedMap<NodeId, (Time, Record)>,
     owner: Owner,
     key: &Key,
 ) -> Option<Vec<u8>> {
@@ -256,13 +256,13 @@ pub(super) struct RumorRoutes<'a> {
     /// The members that get a new rumor beside the gossip tree.
     beside: Vec<NodeId>,
     /// For each part of the ring, by its end: the members that pass rumors on there, each with the end of its own part.
-    children: BTreeMap<u64, Vec<(NodeId, u64)>>,
+    children: SortedMap<u64, Vec<(NodeId, u64)>>,
 }
 
 impl<'a> RumorRoutes<'a> {
     pub(super) fn new(roster: &'a Roster, random: impl IntoIterator<Item = NodeId>) -> Self {
         let beside = roster.successor().into_iter().chain(random).collect();
-        Self { roster, beside, children: BTreeMap::new() }
+        Self { roster, beside, children: SortedMap::new() }
     }
 
     /// The members that get a rumor about `subject`, each with the end of the part of the ring to which it passes the
@@ -368,7 +368,7 @@ impl Node {
             .filter_map(|_| self.roster.nth_reachable(self.rng.random_range(0..reachable)))
             .collect();
         let mut routes = RumorRoutes::new(&self.roster, random);
-        let mut parcels: BTreeMap<(NodeId, u64), Vec<StatusUpdate>> = BTreeMap::new();
+        let mut parcels: SortedMap<(NodeId, u64), Vec<StatusUpdate>> = SortedMap::new();
         for rumor in due {
             let Some(update) = self.unchecked_report(rumor.subject.0).or_else(|| self.current_update(rumor.subject))
             else {
@@ -414,7 +414,7 @@ impl Node {
         }
         let random = self.roster.nth_reachable(self.rng.random_range(0..reachable));
         let mut routes = RumorRoutes::new(&self.roster, random);
-        let mut parcels: BTreeMap<(NodeId, u64), Vec<Rc<[u8]>>> = BTreeMap::new();
+        let mut parcels: SortedMap<(NodeId, u64), Vec<Rc<[u8]>>> = SortedMap::new();
         for rumor in due {
             let (owner, key) = &rumor.subject;
             let receivers = routes.receivers(owner.id, rumor.until, rumor.is_new);

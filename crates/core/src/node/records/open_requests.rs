@@ -1,9 +1,9 @@
 //! The open requests to other members, with what is needed to handle their answers.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use crate::membership::{NodeId, Peer};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::wire::{DeltaRequest, Record};
 
 /// Limit on open requests to other members. Beyond it, large records wait for anti-entropy.
@@ -36,7 +36,7 @@ pub(in crate::node) enum OpenRequest {
 /// The open requests, each with the token that its answer will have.
 #[derive(Default, Debug)]
 pub(in crate::node) struct OpenRequests {
-    by_token: BTreeMap<u64, OpenRequest>,
+    by_token: SortedMap<u64, OpenRequest>,
     last_token: u64,
 }
 
@@ -81,7 +81,7 @@ impl OpenRequests {
     }
 
     /// The owners whose records anti-entropy is fetching.
-    pub(in crate::node) fn wanted_owners(&self) -> BTreeSet<NodeId> {
+    pub(in crate::node) fn wanted_owners(&self) -> SortedSet<NodeId> {
         let wants = self.by_token.values().flat_map(|open| match open {
             OpenRequest::Exchange { want, .. } | OpenRequest::Repair { want, .. } => want.as_slice(),
             _ => &[],

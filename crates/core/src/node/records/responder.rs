@@ -1,13 +1,12 @@
 //! Answers the requests of other members from what this member knows.
 
-use std::collections::BTreeSet;
-
 use crate::membership::roster::{Roster, fingerprint_of};
 use crate::membership::status_update::{Finding, MemberStatus};
 use crate::membership::{Generation, MemberState, NodeId, Peer};
 use crate::records::anti_entropy::{DELTA_BYTES_MAX, delta_bytes};
 use crate::records::table::RecordTable;
 use crate::records::{Key, Owner, Version};
+use crate::sorted_map::SortedSet;
 use crate::wire::{
     BodyRef, Delta, DeltaRequest, Differences, FRAME_BYTES_MAX, FrameResponse, ListedMember, ListedState, MemberBuckets,
 };
@@ -106,7 +105,7 @@ impl Responder<'_> {
     /// that differ.
     pub(super) fn differences(&self, salt: u64, sums: &[u64], member_buckets: MemberBuckets) -> Differences {
         let ours = self.table.salted_buckets(salt);
-        let buckets: BTreeSet<u8> = (0..=255).filter(|at| sums[usize::from(*at)] != ours[usize::from(*at)]).collect();
+        let buckets: SortedSet<u8> = (0..=255).filter(|at| sums[usize::from(*at)] != ours[usize::from(*at)]).collect();
         let digests = self.table.digests(salt, |bucket| buckets.contains(&bucket));
         let members = self.members_in(&member_buckets);
         Differences { buckets: buckets.into_iter().collect(), digests, member_buckets, members }

@@ -1,7 +1,6 @@
 //! Stores the records of other members that arrive. Records of an unknown owner (orphan records) wait until their owner
 //! is known.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +9,7 @@ use crate::membership::{Generation, MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::records::table::{MergeResult, record_bytes};
 use crate::records::{Key, MemberRecord, Owner, RecordContent};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{Record, RecordBody};
 
@@ -238,7 +238,7 @@ struct OrphanRecord {
 /// The orphan records: their owners are not known yet. Only the latest version of each record is kept.
 #[derive(Debug, Default)]
 pub(super) struct OrphanRecords {
-    by_owner: BTreeMap<NodeId, BTreeMap<Key, OrphanRecord>>,
+    by_owner: SortedMap<NodeId, SortedMap<Key, OrphanRecord>>,
     len: usize,
     bytes: usize,
 }
@@ -268,7 +268,7 @@ impl OrphanRecords {
     }
 
     fn take(&mut self, id: NodeId) -> Vec<OrphanRecord> {
-        let taken: Vec<_> = self.by_owner.remove(&id).into_iter().flat_map(BTreeMap::into_values).collect();
+        let taken: Vec<_> = self.by_owner.remove(&id).into_iter().flat_map(SortedMap::into_values).collect();
         self.len -= taken.len();
         self.bytes -= taken.iter().map(|waiting| record_bytes(&waiting.record)).sum::<usize>();
         taken
@@ -280,7 +280,7 @@ impl OrphanRecords {
             of_owner.retain(|_, waiting| now.since(waiting.since) <= ORPHANS_KEPT);
             !of_owner.is_empty()
         });
-        let left = self.by_owner.values().flat_map(BTreeMap::values);
+        let left = self.by_owner.values().flat_map(SortedMap::values);
         (self.len, self.bytes) =
             left.fold((0, 0), |(len, bytes), waiting| (len + 1, bytes + record_bytes(&waiting.record)));
     }

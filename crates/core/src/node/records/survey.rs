@@ -1,11 +1,12 @@
 //! Surveys: asks the other members for their fingerprints, to count how many know the same as this one.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::effect::{InputError, Outbox};
 use crate::membership::NodeId;
 use crate::node::Node;
+use crate::shared_sort::SharedSort as _;
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::Fingerprints;
 
@@ -39,11 +40,11 @@ impl Agreement {
 #[derive(Debug)]
 pub(super) struct FingerprintSurvey {
     began: Time,
-    asked: BTreeMap<NodeId, SurveyRequest>,
+    asked: SortedMap<NodeId, SurveyRequest>,
     /// Counts the answers that differed from the previous one of the same member.
     answer_changes: u64,
     /// The fingerprints over records and over members that each member answered last.
-    answers: BTreeMap<NodeId, (u64, u64)>,
+    answers: SortedMap<NodeId, (u64, u64)>,
 }
 
 /// When a member was last asked for its fingerprints, and whether it has answered.
@@ -80,7 +81,7 @@ impl Node {
             return Err(InputError::HasLeft);
         }
         let new =
-            || FingerprintSurvey { began: now, asked: BTreeMap::new(), answer_changes: 0, answers: BTreeMap::new() };
+            || FingerprintSurvey { began: now, asked: SortedMap::new(), answer_changes: 0, answers: SortedMap::new() };
         self.records.survey.get_or_insert_with(new).began = now;
         let Some(survey) = &self.records.survey else { return Ok(()) };
         let is_due = |id: NodeId| {
@@ -91,7 +92,7 @@ impl Node {
         let open =
             self.roster.present().map(|entry| *entry.peer).filter(|peer| !self.agrees(peer.id) && is_due(peer.id));
         let mut open: Vec<_> = open.map(|peer| (survey.answers.contains_key(&peer.id), peer)).collect();
-        open.sort_by_key(|(has_said, peer)| (*has_said, peer.id));
+        open.sort_shared_by_key(|(has_said, peer)| (*has_said, peer.id));
         open.truncate(SURVEYED_AT_ONCE.saturating_sub(unheard));
         for (_, peer) in open {
             if let Some(survey) = &mut self.records.survey {

@@ -4,7 +4,6 @@
 //! changes to another such importer, and shows only the difference. If there is none, what it shows stays, marked as
 //! stale. So an importer that has noticed the failure of its link never brings an instance back.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use crate::identity::IdentityRight;
 use crate::membership::{MemberState, NodeId};
 use crate::node::Node;
 use crate::records::{Key, Owner, PackedInstance, SourceKind, SourceLink, SourceState, Statement};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::sources::{ImporterStatus, SOURCES_MAX, SourceStatus};
 use crate::time::Time;
 use crate::wire::{BodyRef, decode_statement};
@@ -26,9 +26,9 @@ const COMPARE_EVERY: Duration = Duration::from_secs(1);
 /// The sources of a cluster, and what this member shows of them.
 #[derive(Default, Debug)]
 pub(super) struct Imports {
-    sources: BTreeMap<Arc<str>, FollowedSource>,
+    sources: SortedMap<Arc<str>, FollowedSource>,
     /// The members that may have stated a data centre.
-    with_datacenter: BTreeSet<NodeId>,
+    with_datacenter: SortedSet<NodeId>,
     has_new_records: bool,
     has_new_datacenters: bool,
     compared: Option<(Time, u64)>,
@@ -38,15 +38,15 @@ pub(super) struct Imports {
 #[derive(Default, Debug)]
 struct FollowedSource {
     /// The members that may have made a statement about the source.
-    importers: BTreeSet<NodeId>,
+    importers: SortedSet<NodeId>,
     kind: Option<SourceKind>,
     followed: Option<Owner>,
     /// The importer that was followed last. What it has imported goes when it loses that right.
     shown_from: Option<NodeId>,
     /// The records of the followed importer that have changed, and are not shown yet.
-    changed: BTreeSet<Key>,
+    changed: SortedSet<Key>,
     /// By the key of the record. `None` until an importer has had a snapshot.
-    shown: Option<BTreeMap<Key, ShownImport>>,
+    shown: Option<SortedMap<Key, ShownImport>>,
     stale_since: Option<u64>,
     abandoned_at: Option<Time>,
 }
@@ -162,7 +162,7 @@ impl Node {
 
     fn stated_datacenters(&mut self) -> Vec<Arc<str>> {
         let mut members = std::mem::take(&mut self.reports.imports.with_datacenter);
-        let mut names = BTreeSet::new();
+        let mut names = SortedSet::new();
         members.retain(|id| {
             let Some((_, _, Statement::Datacenter(name))) = self.statement_of(*id, "") else { return false };
             names.insert(name);
@@ -255,7 +255,7 @@ impl Node {
             kind: source.kind?,
             is_known: source.shown.is_some(),
             stale_since: source.stale_since,
-            instances: source.shown.as_ref().map_or(0, BTreeMap::len),
+            instances: source.shown.as_ref().map_or(0, SortedMap::len),
             importers: importers.iter().map(status).collect(),
         })
     }
@@ -264,7 +264,7 @@ impl Node {
 impl FollowedSource {
     fn take_shown(&mut self) -> impl Iterator<Item = Report> + use<> {
         self.shown_from = None;
-        self.shown.take().into_iter().flat_map(BTreeMap::into_values).map(ShownImport::down)
+        self.shown.take().into_iter().flat_map(SortedMap::into_values).map(ShownImport::down)
     }
 
     /// Whether the source is still shown.

@@ -12,7 +12,6 @@ pub(super) mod restart;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::effect::{Event, GoneReason, Outbox, Report, Warning};
@@ -21,6 +20,7 @@ use crate::node::Node;
 use crate::records::stored::StoredRecord;
 use crate::records::table::MergeResult;
 use crate::records::{Key, MemberRecord, PackedInstance, RecordContent};
+use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::Record;
 use crate::wire::WIRE_REQUIRED;
@@ -33,9 +33,9 @@ pub(super) struct Reports {
     own: Option<Arc<Member>>,
     /// Instances that arrived while their owner was down, or before the owner's own record. The program learns of them
     /// together with the owner.
-    unreported_instances: BTreeSet<(NodeId, Key)>,
+    unreported_instances: SortedSet<(NodeId, Key)>,
     /// Members whose state changed, and from when on the program may learn of it.
-    changed_states: BTreeMap<NodeId, Time>,
+    changed_states: SortedMap<NodeId, Time>,
     /// When the program learns of changed states next.
     states_at: Option<Time>,
     batches: ReportBatches,
@@ -46,22 +46,22 @@ pub(super) struct Reports {
     restarts: restart::AwaitedRestarts,
     imports: imports::Imports,
     /// The pages of other agents that the ledger has yet to read, by number and owner.
-    changed_pages: BTreeSet<(u16, NodeId)>,
+    changed_pages: SortedSet<(u16, NodeId)>,
 }
 
 impl Reports {
     pub(super) fn new() -> Self {
         Self {
             own: None,
-            unreported_instances: BTreeSet::new(),
-            changed_states: BTreeMap::new(),
+            unreported_instances: SortedSet::new(),
+            changed_states: SortedMap::new(),
             states_at: None,
             batches: ReportBatches::without_proof(),
             proven_batches: ReportBatches::with_proof(),
             packed: Vec::new(),
             restarts: restart::AwaitedRestarts::default(),
             imports: imports::Imports::default(),
-            changed_pages: BTreeSet::new(),
+            changed_pages: SortedSet::new(),
         }
     }
 
@@ -154,7 +154,7 @@ impl Reports {
 
     /// Takes the members whose changed state is to be reported now, in order of their ids.
     fn take_changed_states(&mut self, now: Time) -> Vec<NodeId> {
-        let (due, later): (BTreeMap<_, _>, _) =
+        let (due, later): (SortedMap<_, _>, _) =
             std::mem::take(&mut self.changed_states).into_iter().partition(|(_, due)| *due <= now);
         self.changed_states = later;
         due.into_keys().collect()

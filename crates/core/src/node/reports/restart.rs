@@ -3,7 +3,6 @@
 //! instances until the next start has registered its own, or the time is over. BGP's graceful restart (RFC 4724) keeps
 //! routes in the same way.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +13,7 @@ use crate::membership::status_update::Finding;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::node::Node;
 use crate::records::{Key, Owner, PackedInstance, RestartPhase};
+use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
 /// The longest time for which the instances of a restarting member are kept. No member checks them meanwhile.
@@ -21,7 +21,7 @@ pub const RESTART_WAIT_MAX: Duration = Duration::from_secs(600);
 
 /// The members that have announced a restart. There is at most one entry for each member that the program lists.
 #[derive(Default, Debug)]
-pub(super) struct AwaitedRestarts(BTreeMap<NodeId, AwaitedRestart>);
+pub(super) struct AwaitedRestarts(SortedMap<NodeId, AwaitedRestart>);
 
 #[derive(Debug)]
 struct AwaitedRestart {
@@ -31,7 +31,7 @@ struct AwaitedRestart {
     /// Whether the program was told of a later start.
     is_back: bool,
     /// The instances that the program still has, although their records are gone.
-    instances: BTreeMap<Key, PackedInstance>,
+    instances: SortedMap<Key, PackedInstance>,
     /// The events that tell of the member's end. The program gets them only if the member does not come back.
     departure: Vec<Report>,
 }

@@ -2,7 +2,6 @@
 
 mod lifecycle_log;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -15,6 +14,7 @@ use crate::host::interfaces;
 use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
+use tidings_core::sorted_map::{SortedMap, SortedSet};
 use tidings_core::sources::{ImportChanges, SourceStatus};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{OwnMachine, Sizes, StopReason, View};
@@ -28,7 +28,7 @@ pub(super) struct EventPublisher {
     shared: Arc<SharedDriverState>,
     unpublished: Vec<Report>,
     /// Callers that wait until a member is forgotten.
-    forget_waiters: BTreeMap<NodeId, Vec<oneshot::Sender<Result<(), InputError>>>>,
+    forget_waiters: SortedMap<NodeId, Vec<oneshot::Sender<Result<(), InputError>>>>,
     /// Callers that wait until all members have confirmed the record of an instance, or a drain (`None`).
     confirm_waiters: Vec<(Option<Key>, oneshot::Sender<Arc<DeliveryResult>>)>,
     stop: Option<StopReason>,
@@ -38,7 +38,7 @@ pub(super) struct EventPublisher {
     services_changed: bool,
     /// The services that were published since then; `None` before the first call, which only a member with a data
     /// directory makes.
-    changed_services: Option<BTreeSet<Arc<str>>>,
+    changed_services: Option<SortedSet<Arc<str>>>,
 }
 
 impl EventPublisher {
@@ -49,7 +49,7 @@ impl EventPublisher {
             lifecycle: LifecycleLog::start(&shared),
             shared,
             unpublished: Vec::new(),
-            forget_waiters: BTreeMap::new(),
+            forget_waiters: SortedMap::new(),
             confirm_waiters: Vec::new(),
             stop: None,
             members_changed: false,
@@ -223,12 +223,12 @@ impl EventPublisher {
     }
 
     /// The services that were published since the last call; `None` if the view need not be saved again.
-    pub(super) fn take_changed_services(&mut self) -> Option<BTreeSet<Arc<str>>> {
+    pub(super) fn take_changed_services(&mut self) -> Option<SortedSet<Arc<str>>> {
         if !std::mem::take(&mut self.services_changed) {
             return None;
         }
         let all = || self.shared.reader.scoped(LookupScope::all()).services();
-        let since_last_call = self.changed_services.replace(BTreeSet::new());
+        let since_last_call = self.changed_services.replace(SortedSet::new());
         Some(since_last_call.unwrap_or_else(|| all().iter().map(|service| Arc::clone(service.name())).collect()))
     }
 

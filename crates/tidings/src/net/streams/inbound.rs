@@ -1,6 +1,5 @@
 //! The connections that other members open, and the requests that they send on them.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -21,6 +20,7 @@ use super::tasks::StreamTasks;
 use crate::net::socket::canonical;
 use crate::trust::identity_tls::IdentityTls;
 use tidings_core::identity::Certified;
+use tidings_core::sorted_map::SortedMap;
 
 /// A request from another member.
 #[derive(Debug)]
@@ -221,10 +221,10 @@ impl InboundConnections {
 /// The open connections, and the handshakes in progress.
 #[derive(Default, Debug)]
 struct InboundTable {
-    connections: BTreeMap<u64, InboundConnection>,
+    connections: SortedMap<u64, InboundConnection>,
     /// The handshakes in progress, the oldest first. Each has the time when it began, and a sender. Dropping the sender
     /// ends the handshake.
-    handshakes: BTreeMap<u64, (Instant, oneshot::Sender<()>)>,
+    handshakes: SortedMap<u64, (Instant, oneshot::Sender<()>)>,
     /// The last number given out. Numbers identify connections, and order them by their last use.
     number: u64,
     is_closed: bool,

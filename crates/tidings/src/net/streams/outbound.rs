@@ -1,6 +1,5 @@
 //! The connections that this member opens, and the requests that it sends on them.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -19,6 +18,7 @@ use super::stats::{StreamCounters, StreamStats};
 use super::tasks::StreamTasks;
 use tidings_core::effect::StreamFailure;
 use tidings_core::identity::Certified;
+use tidings_core::sorted_map::SortedMap;
 
 /// A response, and the identity that its sender has proved.
 pub(crate) type ProvedAnswer = (Bytes, Option<Certified>);
@@ -252,7 +252,7 @@ impl OutboundConnections {
 /// The connections that are open or being opened, by address.
 #[derive(Default, Debug)]
 struct OutboundTable {
-    connections: BTreeMap<SocketAddr, OutboundConnection>,
+    connections: SortedMap<SocketAddr, OutboundConnection>,
     /// The last number given out. Numbers identify connections, and order them by their last use.
     number: u64,
     is_closed: bool,

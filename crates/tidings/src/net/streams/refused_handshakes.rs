@@ -1,6 +1,5 @@
 //! Remembers which handshakes have failed for a certificate, so that the log and a failed join can name the cause.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -9,6 +8,7 @@ use rustls::AlertDescription as Alert;
 
 use super::code;
 use crate::NODE_LOG;
+use tidings_core::sorted_map::SortedMap;
 
 /// Limit on addresses that are remembered. Further ones are not logged.
 const REFUSED_PEERS_MAX: usize = 256;
@@ -46,7 +46,7 @@ pub(crate) enum HandshakeRefusal {
 #[derive(Debug)]
 pub(super) struct RefusedHandshakes {
     has_identity: bool,
-    by_peer: Mutex<BTreeMap<SocketAddr, HandshakeRefusal>>,
+    by_peer: Mutex<SortedMap<SocketAddr, HandshakeRefusal>>,
 }
 
 impl HandshakeRefusal {
@@ -108,7 +108,7 @@ impl RefusedHandshakes {
         self.by_peer().remove(&peer);
     }
 
-    fn by_peer(&self) -> MutexGuard<'_, BTreeMap<SocketAddr, HandshakeRefusal>> {
+    fn by_peer(&self) -> MutexGuard<'_, SortedMap<SocketAddr, HandshakeRefusal>> {
         self.by_peer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -84,7 +84,7 @@ fn numbered(owner: u64, number: usize, weight: u32) -> Event {
 }
 
 /// What belongs into a saved view, or is in one.
-fn offered(reader: &ViewReader) -> BTreeSet<String> {
+fn offered(reader: &ViewReader) -> SortedSet<String> {
     let services = reader.services();
     let all = services.iter().flat_map(|service| service.packed());
     let offered = all.filter(|one| one.member.peer.id != ME && one.instance.is_serving());
