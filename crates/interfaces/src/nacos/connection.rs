@@ -19,7 +19,7 @@ use tonic::Status;
 use super::NacosApi;
 use super::config::MAPPING_GROUP;
 use super::connection_instances::ConnectionInstances;
-use super::listing::{HostQuery, KeptHost, with_json_field};
+use super::listing::{HostQuery, KeptHost, service_info, with_json_field};
 use super::messages::NacosPayload;
 use super::ref_time::RefTime;
 use tidings_agent_runtime::catalog::changes::{ChangeCursor, ChangedServices, Topic};
@@ -127,15 +127,15 @@ impl NacosConnection {
     }
 
     /// Begins or ends a subscription, and returns the present `serviceInfo`.
-    pub(super) fn subscribe(&self, api: &NacosApi, query: HostQuery, begins: bool) -> Result<Value, ErrorResponse> {
+    pub(super) fn subscribe(&self, api: &NacosApi, query: HostQuery, begins: bool) -> Result<Vec<u8>, ErrorResponse> {
         // Under this lock, no push can have a later time and older hosts.
         let mut wishes = self.wishes();
         wishes.subscriptions.remove(&query);
         if wishes.subscriptions.len() >= SUBSCRIPTIONS_MAX && begins {
             return Err(api.limited("subscriptions on a connection", SUBSCRIPTIONS_MAX));
         }
-        let (time, hosts) = api.listing.discover_kept(&query)?;
-        let info = api.listing.service_info(&query, time, &KeptHost::copies(&hosts));
+        let (time, hosts) = api.listing.discover(&query)?;
+        let info = service_info(&query, &query.name.name, time, &hosts);
         if begins {
             let push_again_at = Some(Instant::now() + PUSH_AGAIN_AFTER);
             wishes
@@ -185,7 +185,7 @@ impl NacosConnection {
                 let last = api.listing.last_host(query).filter(|_| hosts.is_empty());
                 for hosts in last.map(|last| vec![last.into()]).into_iter().chain([hosts]) {
                     let time = api.listing.clock.for_push(&mut subscription.pushed_at);
-                    lists.push(api.listing.service_info_text(query, time, &hosts));
+                    lists.push(service_info(query, &query.name.name, time, &hosts));
                 }
             }
         }

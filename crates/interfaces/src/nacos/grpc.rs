@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::NacosApi;
 use super::connection::NacosConnection;
 use super::instance::NacosInstance;
-use super::listing::HostQuery;
+use super::listing::{HostQuery, service_info, with_json_field};
 use super::messages::{NacosPayload, NacosRequest};
 use super::name::NacosName;
 use crate::warning_log::shortened;
@@ -87,12 +87,25 @@ async fn answer(api: &NacosApi, origin: ClientOrigin, payload: &NacosPayload) ->
     let needs_connection = result.as_ref().is_err_and(|error| error.status == CONNECTION_UNKNOWN);
     let response_kind = known.filter(|_| !needs_connection).map_or("ErrorResponse", |(_, response, _)| response);
     let is_success = result.is_ok();
-    let mut body = result.unwrap_or_else(|error| failure(kind, &error));
+    let (mut body, info) = match result {
+        Ok(CallAnswer::Fields(fields)) => (fields, None),
+        Ok(CallAnswer::ServiceInfo(info)) => (json!({}), Some(info)),
+        Err(error) => (failure(kind, &error), None),
+    };
     body["success"] = is_success.into();
     body["resultCode"] = if is_success { 200 } else { 500 }.into();
     body["errorCode"] = body["errorCode"].as_u64().unwrap_or(0).into();
     body["requestId"] = request.map(|request| request.request_id).unwrap_or_default().into();
-    NacosPayload::new(response_kind, &body)
+    match info {
+        Some(info) => NacosPayload::of_text(response_kind, with_json_field(&body, "serviceInfo", &info)),
+        None => NacosPayload::new(response_kind, &body),
+    }
+}
+
+enum CallAnswer {
+    Fields(Value),
+    /// This field is JSON already.
+    ServiceInfo(Vec<u8>),
 }
 
 fn failure(kind: &str, error: &ErrorResponse) -> Value {
@@ -121,9 +134,27 @@ pub(super) struct GrpcCall<'a> {
 }
 
 impl GrpcCall<'_> {
-    async fn run(&self, kind: &str) -> Result<Value, ErrorResponse> {
+    async fn run(&self, kind: &str) -> Result<CallAnswer, ErrorResponse> {
         let (api, request) = (self.api, self.request);
         api.connections.get(self.origin.connection).inspect(|connection| self.note_at(connection));
+        let query = || HostQuery::new(self.name()?, &request.clusters);
+        match kind {
+            "SubscribeServiceRequest" => {
+                let query = query()?;
+                self.connection().await?.subscribe(api, query, request.subscribe).map(CallAnswer::ServiceInfo)
+            }
+            "ServiceQueryRequest" => {
+                let query = query()?;
+                let (time, mut hosts) = api.listing.discover(&query)?;
+                hosts.retain(|host| host.healthy || !request.healthy_only);
+                Ok(CallAnswer::ServiceInfo(service_info(&query, &query.name.name, time, &hosts)))
+            }
+            _ => self.run_without_hosts(kind).await.map(CallAnswer::Fields),
+        }
+    }
+
+    async fn run_without_hosts(&self, kind: &str) -> Result<Value, ErrorResponse> {
+        let (api, request) = (self.api, self.request);
         match kind {
             // With `supportAbilityNegotiation`, clients would wait for a further message.
             "ServerCheckRequest" => {
@@ -132,16 +163,6 @@ impl GrpcCall<'_> {
             "HealthCheckRequest" => Ok(json!({})),
             "InstanceRequest" | "PersistentInstanceRequest" => self.register_or_deregister().await,
             "BatchInstanceRequest" => self.replace_instances(&request.instances).await,
-            "SubscribeServiceRequest" => {
-                let query = HostQuery::new(self.name()?, &request.clusters)?;
-                Ok(json!({ "serviceInfo": self.connection().await?.subscribe(api, query, request.subscribe)? }))
-            }
-            "ServiceQueryRequest" => {
-                let query = HostQuery::new(self.name()?, &request.clusters)?;
-                let (time, mut hosts) = api.listing.discover(&query)?;
-                hosts.retain(|host| host.healthy || !request.healthy_only);
-                Ok(json!({ "serviceInfo": api.listing.service_info(&query, time, &hosts) }))
-            }
             "ServiceListRequest" => {
                 let (count, names) = api.listing.services(
                     &request.namespace,

@@ -11,12 +11,12 @@ use serde_json::{Map, Value, json};
 
 use super::NacosApi;
 use super::instance::NacosInstance;
-use super::listing::{HostQuery, NacosHost};
+use super::listing::{HostQuery, NacosHost, service_info};
 use super::name::NacosName;
 use super::write::{BEAT_INTERVAL, InstanceUpdate, STATED_INTERVAL, no_such_instance, stated_span};
 use crate::warning_log::shortened;
 use tidings_agent_runtime::http::auth::TokenScope;
-use tidings_agent_runtime::http::error_response::{ErrorResponse, json};
+use tidings_agent_runtime::http::error_response::{ErrorResponse, json, with_type};
 use tidings_agent_runtime::http::query::QueryString;
 use tidings_agent_runtime::http::request_json::read_in_time;
 use tidings_agent_runtime::services::requester::Requester;
@@ -207,14 +207,12 @@ async fn instances(State(api): NacosState, parameters: NacosParameters) -> Resul
     let (time, mut hosts) = api.listing.discover(&query)?;
     let is_subscriber = !matches!(parameters.text("udpPort"), "" | "0");
     if hosts.is_empty() && is_subscriber {
-        hosts.extend(api.listing.last_host(&query));
+        hosts.extend(api.listing.last_host(&query).map(Into::into));
     }
     if parameters.flag("healthyOnly")? == Some(true) {
         hosts.retain(|host| host.healthy);
     }
-    let mut info = api.listing.service_info(&query, time, &hosts);
-    info["name"] = query.name.with_group().into();
-    Ok(json(StatusCode::OK, &info))
+    Ok(with_type(StatusCode::OK, "application/json", service_info(&query, &query.name.with_group(), time, &hosts)))
 }
 
 async fn services(State(api): NacosState, parameters: NacosParameters) -> Result<Response, ErrorResponse> {

@@ -53,7 +53,7 @@ impl HostQuery {
 }
 
 /// An instance as clients get it.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct NacosHost {
     instance_id: String,
@@ -103,12 +103,6 @@ pub(super) struct KeptHost {
     host: Arc<NacosHost>,
     pub(super) text: Arc<[u8]>,
     pub(super) hash: u64,
-}
-
-impl KeptHost {
-    pub(super) fn copies(hosts: &[Self]) -> Vec<NacosHost> {
-        hosts.iter().map(|kept| NacosHost::clone(kept)).collect()
-    }
 }
 
 impl From<NacosHost> for KeptHost {
@@ -166,11 +160,7 @@ impl NacosListing {
     }
 
     /// The [`hosts`](Self::hosts) for an answer, with its time. Counts the request.
-    pub(super) fn discover(&self, query: &HostQuery) -> Result<(RefTime, Vec<NacosHost>), ErrorResponse> {
-        self.discover_kept(query).map(|(time, hosts)| (time, KeptHost::copies(&hosts)))
-    }
-
-    pub(super) fn discover_kept(&self, query: &HostQuery) -> Result<(RefTime, Vec<KeptHost>), ErrorResponse> {
+    pub(super) fn discover(&self, query: &HostQuery) -> Result<(RefTime, Vec<KeptHost>), ErrorResponse> {
         self.http.note_discovery(WatchedSubject::Service(&query.name.service));
         Ok((self.clock.for_answer(), self.hosts(query)?))
     }
@@ -203,31 +193,6 @@ impl NacosListing {
         let last = self.last_hosts.lock().unwrap_or_else(PoisonError::into_inner).get(query).cloned()?;
         let host = NacosHost::of(ListedInstance { one: &last, gets_calls: false }, &query.name);
         (!is_for_dubbo(&last.instance)).then_some(NacosHost { enabled: false, ..host })
-    }
-
-    /// The `serviceInfo` of a response.
-    pub(super) fn service_info(&self, query: &HostQuery, time: RefTime, hosts: &[NacosHost]) -> Value {
-        json!({
-            "name": query.name.name,
-            "groupName": query.name.group_name(),
-            "clusters": query.clusters,
-            "cacheMillis": CACHE_MILLIS,
-            "hosts": hosts,
-            "lastRefTime": time,
-            "checksum": "",
-            // Without this, the client for Rust ignores a list that has nothing to call.
-            "allIPs": !hosts.iter().any(NacosHost::can_be_called),
-            "reachProtectionThreshold": false,
-        })
-    }
-
-    /// Like [`service_info`](Self::service_info), as JSON that is joined from the texts of the hosts.
-    pub(super) fn service_info_text(&self, query: &HostQuery, time: RefTime, hosts: &[KeptHost]) -> Vec<u8> {
-        let mut info = self.service_info(query, time, &[]);
-        info["allIPs"] = (!hosts.iter().any(|host| host.can_be_called())).into();
-        info.as_object_mut().expect("it is an object").remove("hosts");
-        let texts: Vec<_> = hosts.iter().map(|host| &*host.text).collect();
-        with_json_field(&info, "hosts", &[b"[", &texts.join(&b',')[..], b"]"].concat())
     }
 
     /// The number of services in a namespace and a group, and the names on one page. Pages count from 1.
@@ -264,6 +229,25 @@ impl NacosListing {
         }
         last_hosts.insert(query.clone(), one.clone());
     }
+}
+
+/// The `serviceInfo` of a response, as JSON that is joined from the texts of the hosts. Over HTTP, its `name` includes
+/// the group.
+pub(super) fn service_info(query: &HostQuery, name: &str, time: RefTime, hosts: &[KeptHost]) -> Vec<u8> {
+    let info = json!({
+        "name": name,
+        "groupName": query.name.group_name(),
+        "clusters": query.clusters,
+        "cacheMillis": CACHE_MILLIS,
+        "lastRefTime": time,
+        "checksum": "",
+        // Without this, the client for Rust ignores a list that has nothing to call.
+        "allIPs": !hosts.iter().any(|host| host.can_be_called()),
+        "reachProtectionThreshold": false,
+    });
+    let texts: Vec<_> = hosts.iter().map(|host| &*host.text).collect();
+    let list = [b"[", &texts.join(&b',')[..], b"]"].concat();
+    with_json_field(&info, "hosts", &list)
 }
 
 /// The text of an object that is not empty, with a further field whose value is JSON already.
