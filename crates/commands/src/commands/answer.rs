@@ -14,6 +14,11 @@ pub(super) struct Answer<T> {
 }
 
 impl<T> Answer<T> {
+    /// For a table, which needs no JSON. That would take most of the time and memory of a long list.
+    pub(super) const fn without_json(body: T) -> Self {
+        Self { body, json: Value::Null }
+    }
+
     /// The elements of the list with this key, as they were sent.
     pub(super) fn json_list(&self, key: &str) -> &[Value] {
         self.json[key].as_array().map_or(&[], Vec::as_slice)

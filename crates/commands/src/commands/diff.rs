@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tidings_core::collect::CollectTree as _;
 
 use super::Common;
-use super::http::AgentAddress;
+use super::http::{AgentAddress, AgentClient};
 use super::show::{Column, Sheet, bold, column, plain, rows, state, text};
 use crate::exit::{CliFailure, Exit};
 use crate::output::Output;
@@ -42,8 +43,11 @@ const DIFFERENCES: &[Column<Value>] = &[
 pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
     let (a, b) = (api.at(args.a), api.at(args.b));
-    let (of_a, of_b) = tokio::join!(a.get("/v2/view"), b.get("/v2/view"));
-    let (of_a, of_b) = (of_a?, of_b?);
+    let (sent_a, sent_b) = tokio::try_join!(a.read::<Box<RawValue>>("/v2/view"), b.read::<Box<RawValue>>("/v2/view"))?;
+    let (mut of_a, mut of_b) = (head(&a, &sent_a)?, head(&b, &sent_b)?);
+    if !have_equal_hashes(&of_a, &of_b) {
+        (of_a, of_b) = (a.json(sent_a.get().as_bytes())?, b.json(sent_b.get().as_bytes())?);
+    }
     let found = compare(&of_a, &of_b);
     let whole = json!({ "a": summary(a.address(), &of_a), "b": summary(b.address(), &of_b), "differences": found });
     let stale = [("A", &of_a), ("B", &of_b)].into_iter().filter(|(_, view)| view["stale"] == true);
@@ -58,6 +62,18 @@ pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailur
     Err(CliFailure::new(Exit::Failed, format!("the two differ in {} places; {next}", found.len())))
 }
 
+/// A view without its lists, which are needed only if the hashes differ.
+fn head(api: &AgentClient, view: &RawValue) -> Result<Value, CliFailure> {
+    let fields: BTreeMap<&str, &RawValue> = api.json(view.get().as_bytes())?;
+    let wanted = fields.into_iter().filter(|(key, _)| ["fingerprint", "decisions", "stale"].contains(key));
+    wanted.map(|(key, value)| Ok((key, api.json::<Value>(value.get().as_bytes())?))).collect()
+}
+
+/// Releases show the same view in different ways, but give it the same fingerprint.
+fn have_equal_hashes(a: &Value, b: &Value) -> bool {
+    a["fingerprint"].is_string() && a["fingerprint"] == b["fingerprint"] && a["decisions"] == b["decisions"]
+}
+
 fn summary(agent: &AgentAddress, view: &Value) -> Value {
     let (fingerprint, decisions) = (&view["fingerprint"], &view["decisions"]);
     json!({ "agent": agent.to_string(), "fingerprint": fingerprint, "stale": view["stale"], "decisions": decisions })
@@ -65,10 +81,8 @@ fn summary(agent: &AgentAddress, view: &Value) -> Value {
 
 /// Returns nothing if the hashes of two views are equal, and otherwise how the views differ.
 fn compare(a: &Value, b: &Value) -> Vec<Value> {
-    // Releases show the same view in different ways, but give it the same fingerprint.
-    let is_same = a["fingerprint"].is_string() && a["fingerprint"] == b["fingerprint"];
     let decisions = Some((&a["decisions"], &b["decisions"])).filter(|(of_a, of_b)| of_a != of_b);
-    let mut found = if is_same && decisions.is_none() { Vec::new() } else { differences(a, b) };
+    let mut found = if have_equal_hashes(a, b) { Vec::new() } else { differences(a, b) };
     // A decision can be about an instance that neither agent lists.
     found.extend(
         decisions.map(|(of_a, of_b)| json!({ "what": "decisions", "name": "shared instances", "a": of_a, "b": of_b })),

@@ -9,6 +9,7 @@ use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, DATE, HOST, HeaderValue
 use hyper::{Method, Request, Response, StatusCode};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rustls::CertificateError;
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tidings::internal::machine::variable;
@@ -354,7 +355,7 @@ impl AgentClient {
         })
     }
 
-    fn json<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, CliFailure> {
+    pub(super) fn json<'b, T: Deserialize<'b>>(&self, body: &'b [u8]) -> Result<T, CliFailure> {
         serde_json::from_slice(body).map_err(|error| self.unreadable(&error))
     }
 

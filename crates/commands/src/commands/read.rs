@@ -321,7 +321,11 @@ pub(super) async fn show<T: DeserializeOwned, R>(
     sheet: for<'v> fn(&'v Answer<T>) -> Sheet<'v, R>,
     mut adjust: impl AsyncFnMut(&mut Answer<T>),
 ) -> Result<(), CliFailure> {
-    let (mut index, mut whole) = api.get_newer(path, None).await?;
+    let fetch = async |index| match screen.is_table() {
+        true => api.get_newer(path, index).await.map(|(index, body)| (index, Answer::without_json(body))),
+        false => api.get_newer(path, index).await,
+    };
+    let (mut index, mut whole) = fetch(None).await?;
     adjust(&mut whole).await;
     if !is_watching {
         return screen.show(&with_network(&api, &screen, sheet(&whole)).await).await.map(drop);
@@ -333,11 +337,11 @@ pub(super) async fn show<T: DeserializeOwned, R>(
         // The agent answers after a minute even without a change. The same data is not shown again.
         while index == before {
             let newer = async {
-                match api.get_newer(path, Some(index.unwrap_or_default())).await {
+                match fetch(Some(index.unwrap_or_default())).await {
                     Ok(newer) => return Ok(newer),
                     Err(lost) => ReconnectArgs::default().wait_until_ready(&api, lost).await?,
                 }
-                api.get_newer(path, None).await
+                fetch(None).await
             };
             tokio::select! {
                 newer = newer => (index, whole) = newer?,

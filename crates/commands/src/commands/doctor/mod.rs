@@ -31,7 +31,7 @@ use self::members::{
 use self::restart::{about_restart, has_data_dir};
 use self::services::{
     about_addresses, about_failover, about_gone_services, about_maintenance, about_marks, about_mismatches,
-    about_own_maintenance, about_services, about_weights,
+    about_own_maintenance, about_services, about_weights, path_of_notable_instances,
 };
 use self::shared::about_shared;
 use super::Common;
@@ -222,21 +222,21 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
         report.decisions = compare_decisions(api, &members).await;
     }
     examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
-    examine(&mut report, api, "services", EVERY_SERVICE, &[about_services, about_gone_services, about_failover])
-        .await?;
+    examine(
+        &mut report,
+        api,
+        "services",
+        EVERY_SERVICE,
+        &[about_services, about_gone_services, about_failover, about_weights],
+    )
+    .await?;
     examine(&mut report, api, "callers", "/v2/callers", &[about_callers]).await?;
     examine(&mut report, api, "sources", "/v2/sources", &[about_sources]).await?;
     if report.has_large_records {
         report.say(Grade::Skipped, "addresses", "to read all instances would double the agent's memory", "");
     } else {
-        examine(
-            &mut report,
-            api,
-            "addresses",
-            "/v2/view",
-            &[about_addresses, about_weights, about_marks, about_maintenance],
-        )
-        .await?;
+        let path = path_of_notable_instances();
+        examine(&mut report, api, "addresses", &path, &[about_addresses, about_marks, about_maintenance]).await?;
     }
     examine(&mut report, api, "listeners", "/v2/address-mismatches", &[about_mismatches]).await?;
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;

@@ -1,16 +1,17 @@
 //! Findings about services and their instances.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceStatus};
 
 use super::{DoctorReport, Grade, NAMED_MAX, named};
+use crate::commands::http::percent_encoded;
 use crate::commands::outages::{gone, outage_name};
 use crate::commands::situation;
-use crate::output::notices::{ClusterNotices, service_arguments};
+use crate::output::notices::ClusterNotices;
 use tidings_agent_runtime::v2::{
-    AddressMismatchesJson, InstanceJson, ServiceSummaryJson, ServicesJson, StatsJson, ViewJson,
+    AddressMismatchesJson, InstanceJson, InstancesJson, ServiceSummaryJson, ServicesJson, StatsJson,
 };
 use tidings_agent_runtime::verdicts::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 
@@ -73,13 +74,9 @@ pub(super) fn about_failover(report: &mut DoctorReport, services: &ServicesJson)
     }
 }
 
-pub(super) fn about_weights(report: &mut DoctorReport, view: &ViewJson) {
-    let mut has_weight = BTreeMap::<String, bool>::new();
-    for InstanceJson { record, .. } in view.instances.iter().filter(|one| one.healthy) {
-        let name = service_arguments(&record.service, record.namespace.as_deref(), record.group.as_deref());
-        *has_weight.entry(name).or_default() |= record.weight > 0;
-    }
-    let weightless: Vec<_> = has_weight.into_iter().filter(|(_, has)| !has).map(|(name, _)| name).collect();
+pub(super) fn about_weights(report: &mut DoctorReport, services: &ServicesJson) {
+    let weightless = services.services.iter().filter(|row| row.healthy > 0 && row.called == 0);
+    let weightless: Vec<_> = weightless.map(situation::name).collect();
     if let Some(first) = weightless.first() {
         let found = format!("all healthy instances have the weight 0: {}", named(&weightless));
         let next = format!("balancers and DNS leave them out; tidings get {first}, then tidings weight ID WEIGHT");
@@ -87,10 +84,19 @@ pub(super) fn about_weights(report: &mut DoctorReport, view: &ViewJson) {
     }
 }
 
+/// The path of all instances about which the following rules may have something to say.
+pub(super) fn path_of_notable_instances() -> String {
+    let (stalled, flapping) = (Instance::STALLED, Instance::FLAPPING);
+    let is_marked = format!(r#""{stalled}" in meta or "{flapping}" in meta"#);
+    let filter = format!(r#"status == maintenance or {is_marked} or host matches "127[.]|::1|(?i:localhost)""#);
+    format!("/v2/instances?namespace=*&group=*&filter={}", percent_encoded(&filter))
+}
+
 /// Lists the instances in maintenance, because one that is forgotten keeps them out for ever.
-pub(super) fn about_maintenance(report: &mut DoctorReport, view: &ViewJson) {
+pub(super) fn about_maintenance(report: &mut DoctorReport, listed: &InstancesJson) {
     let is_out = |one: &&InstanceJson| matches!(one.record.status, InstanceStatus::Maintenance(_));
-    let out = view.instances.iter().filter(|one| one.member_state.is_present() && one.origin.is_none()).filter(is_out);
+    let out =
+        listed.instances.iter().filter(|one| one.member_state.is_present() && one.origin.is_none()).filter(is_out);
     let out: Vec<_> = out.map(|one| format!("{} at {}", one.record.id, one.member)).collect();
     if !out.is_empty() {
         let next = "if that is forgotten, tidings maint off INSTANCE ends it, or tidings maint off on their machine";
@@ -107,7 +113,7 @@ pub(super) fn about_own_maintenance(report: &mut DoctorReport, stats: &StatsJson
 }
 
 /// Reports instances that an automatic protection has marked. They may look healthy.
-pub(super) fn about_marks(report: &mut DoctorReport, view: &ViewJson) {
+pub(super) fn about_marks(report: &mut DoctorReport, listed: &InstancesJson) {
     let marks = [
         (Instance::STALLED, "the program hangs", "look for a deadlock, a blocking call or overload there"),
         (
@@ -117,15 +123,16 @@ pub(super) fn about_marks(report: &mut DoctorReport, view: &ViewJson) {
         ),
     ];
     for (key, what, next) in marks {
-        let marked: Vec<_> = view.instances.iter().filter(|one| one.record.meta.contains_key(key)).map(shown).collect();
+        let marked: Vec<_> =
+            listed.instances.iter().filter(|one| one.record.meta.contains_key(key)).map(shown).collect();
         if !marked.is_empty() {
             report.say(Grade::Warn, "instances", format!("{what}: {}", named(&marked)), next);
         }
     }
 }
 
-pub(super) fn about_addresses(report: &mut DoctorReport, view: &ViewJson) {
-    let found: Vec<String> = view.instances.iter().filter(|one| one.is_on_remote_loopback()).map(shown).collect();
+pub(super) fn about_addresses(report: &mut DoctorReport, listed: &InstancesJson) {
+    let found: Vec<String> = listed.instances.iter().filter(|one| one.is_on_remote_loopback()).map(shown).collect();
     if found.is_empty() {
         report.ok("addresses", "no instance of another machine is on loopback");
     } else {

@@ -340,10 +340,42 @@ struct TemplateRunner<'a> {
 impl TemplateRunner<'_> {
     async fn once(&mut self, args: &TemplateArgs, api: &AgentClient) -> Result<(), CliFailure> {
         let deadline = Instant::now() + args.within;
+        if args.dry {
+            let Some(scene) = self.fetch(args, api, deadline).await? else { return Ok(()) };
+            return self.show(&scene).await;
+        }
+        // A run without services shows which ones the templates read. They may read even more once they have those.
+        self.read = ServicesRead::default();
+        let Some(empty) = self.fetch(args, api, deadline).await? else { return Ok(()) };
+        for job in &self.jobs {
+            let _ = self.renderer.render(&job.spec.file, &empty).await;
+        }
+        for read in [self.renderer.take_read(), ServicesRead::All] {
+            self.read = read;
+            let Some(scene) = self.fetch(args, api, deadline).await? else { return Ok(()) };
+            self.make(args, &scene).await;
+            if scene.services.covers(&self.renderer.take_read()) {
+                break;
+            }
+        }
+        self.run_due(args).await;
+        match self.jobs.iter().find_map(|job| job.rejection.clone().or_else(|| job.error.clone())) {
+            None => Ok(()),
+            Some(trouble) => Err(CliFailure::new(Exit::Failed, trouble)),
+        }
+    }
+
+    /// Reads a view that is up to date, and retries until the deadline. `None` after a signal.
+    async fn fetch(
+        &mut self,
+        args: &TemplateArgs,
+        api: &AgentClient,
+        deadline: Instant,
+    ) -> Result<Option<AgentView>, CliFailure> {
         let mut failures = 0;
-        let scene = loop {
-            let last = match read_view(api, &ServicesRead::All).await {
-                Ok(scene) => break scene,
+        loop {
+            let last = match read_view(api, &self.read).await {
+                Ok(scene) => return Ok(Some(scene)),
                 Err(ViewError::Failed(failure))
                     if failure.exit != Exit::Unreachable && failure.exit != Exit::Timeout =>
                 {
@@ -366,17 +398,8 @@ impl TemplateRunner<'_> {
             }
             tokio::select! {
                 () = sleep_until(again) => {}
-                _ = self.ending.wait_for(|is_ending| *is_ending) => return Ok(()),
+                _ = self.ending.wait_for(|is_ending| *is_ending) => return Ok(None),
             }
-        };
-        if args.dry {
-            return self.show(&scene).await;
-        }
-        self.make(args, &scene).await;
-        self.run_due(args).await;
-        match self.jobs.iter().find_map(|job| job.rejection.clone().or_else(|| job.error.clone())) {
-            None => Ok(()),
-            Some(trouble) => Err(CliFailure::new(Exit::Failed, trouble)),
         }
     }
 
