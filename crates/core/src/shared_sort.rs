@@ -31,9 +31,12 @@ impl<T> SharedSort<T> for [T] {
     }
 }
 
-/// For each index in turn, the index with which it must be swapped.
+/// For each index in turn, the index with which it must be swapped. Empty if the items are sorted.
 #[inline(never)]
 fn sorting_swaps(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
+    if (1..len).all(|index| compare(index - 1, index).is_le()) {
+        return Vec::new();
+    }
     let mut swaps: Vec<usize> = (0..len).collect();
     swaps.sort_by(|one, other| compare(*one, *other));
     for index in 0..len {

@@ -1,18 +1,19 @@
 //! The iterators of a map.
 
 use std::iter::{Flatten, Map};
-use std::{slice, vec};
+use std::slice;
 
+use super::pages::IntoPages;
 use super::{Position, SortedMap};
 
-type Pages<'a, K, V> = Counted<Flatten<slice::Iter<'a, Vec<(K, V)>>>>;
-type PagesMut<'a, K, V> = Counted<Flatten<slice::IterMut<'a, Vec<(K, V)>>>>;
+type Entries<'a, K, V> = Counted<Flatten<slice::Iter<'a, Vec<(K, V)>>>>;
+type EntriesMut<'a, K, V> = Counted<Flatten<slice::IterMut<'a, Vec<(K, V)>>>>;
 /// An iterator over one part of each entry.
-pub type Iter<'a, K, V, T> = Map<Pages<'a, K, V>, fn(&'a (K, V)) -> T>;
+pub type Iter<'a, K, V, T> = Map<Entries<'a, K, V>, fn(&'a (K, V)) -> T>;
 /// Like [`Iter`], with values that can be changed.
-pub type IterMut<'a, K, V, T> = Map<PagesMut<'a, K, V>, fn(&'a mut (K, V)) -> T>;
+pub type IterMut<'a, K, V, T> = Map<EntriesMut<'a, K, V>, fn(&'a mut (K, V)) -> T>;
 /// An iterator that owns the entries.
-pub type IntoIter<K, V> = Counted<Flatten<vec::IntoIter<Vec<(K, V)>>>>;
+pub type IntoIter<K, V> = Counted<Flatten<IntoPages<(K, V)>>>;
 
 impl<K, V> SortedMap<K, V> {
     /// All entries, in order.
@@ -50,11 +51,11 @@ impl<K, V> SortedMap<K, V> {
         self.into_iter().map(|(_, value)| value)
     }
 
-    fn entries(&self) -> Pages<'_, K, V> {
+    fn entries(&self) -> Entries<'_, K, V> {
         Counted { items: self.pages.iter().flatten(), left: self.len }
     }
 
-    fn entries_mut(&mut self) -> PagesMut<'_, K, V> {
+    fn entries_mut(&mut self) -> EntriesMut<'_, K, V> {
         Counted { items: self.pages.iter_mut().flatten(), left: self.len }
     }
 }
@@ -64,7 +65,7 @@ impl<K, V> IntoIterator for SortedMap<K, V> {
     type IntoIter = IntoIter<K, V>;
 
     fn into_iter(mut self) -> Self::IntoIter {
-        Counted { items: self.take_pages().into_iter().flatten(), left: self.len }
+        Counted { items: self.pages.take().flatten(), left: self.len }
     }
 }
 

@@ -6,6 +6,7 @@
 
 mod entry;
 pub mod iter;
+mod pages;
 mod set;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use std::borrow::Borrow;
 use std::mem::ManuallyDrop;
 use std::ops::{Bound, RangeBounds};
 
+use self::pages::Pages;
 pub use entry::{Entry, OccupiedEntry, VacantEntry};
 pub use set::SortedSet;
 
@@ -24,8 +26,8 @@ const PAGE_LEN: usize = 64;
 /// A map that iterates in the order of its keys.
 #[derive(Clone)]
 pub struct SortedMap<K, V> {
-    /// None is empty.
-    pages: ManuallyDrop<Vec<Vec<(K, V)>>>,
+    /// Only a sole page may be empty.
+    pages: ManuallyDrop<Pages<(K, V)>>,
     len: usize,
 }
 
@@ -33,7 +35,7 @@ pub struct SortedMap<K, V> {
 impl<K, V> Drop for SortedMap<K, V> {
     #[inline(never)]
     fn drop(&mut self) {
-        drop(self.take_pages());
+        *self.pages = Pages::EMPTY;
     }
 }
 
@@ -46,7 +48,7 @@ struct Position {
 impl<K, V> SortedMap<K, V> {
     /// An empty map, which has allocated nothing.
     pub const fn new() -> Self {
-        Self { pages: ManuallyDrop::new(Vec::new()), len: 0 }
+        Self { pages: ManuallyDrop::new(Pages::EMPTY), len: 0 }
     }
 
     /// The number of entries.
@@ -81,7 +83,7 @@ impl<K, V> SortedMap<K, V> {
 
     /// Removes the entry with the highest key.
     pub fn pop_last(&mut self) -> Option<(K, V)> {
-        let index = self.pages.last()?.len() - 1;
+        let index = self.pages.last()?.len().checked_sub(1)?;
         Some(self.remove_at(Position { page: self.pages.len() - 1, index }))
     }
 
@@ -91,28 +93,27 @@ impl<K, V> SortedMap<K, V> {
         self.tidy_pages();
     }
 
-    fn take_pages(&mut self) -> Vec<Vec<(K, V)>> {
-        std::mem::take(&mut self.pages)
-    }
-
     #[inline(never)]
     fn tidy_pages(&mut self) {
-        self.pages.dedup_by(|next, page| merge_if_small(page, next));
-        self.pages.retain(|page| !page.is_empty());
+        if let Pages::Many(pages) = &mut *self.pages {
+            pages.dedup_by(|next, page| merge_if_small(page, next));
+            // If all were empty, they have become one.
+            if pages.len() > 1 {
+                pages.retain(|page| !page.is_empty());
+            }
+        }
         self.len = self.pages.iter().map(Vec::len).sum();
     }
 
     /// Returns where the entry is afterwards.
     #[inline(never)]
     fn insert_at(&mut self, mut at: Position, entry: (K, V)) -> Position {
-        if self.pages.is_empty() {
-            *self.pages = vec![Vec::new()];
-        } else if self.pages[at.page].len() == PAGE_LEN {
+        if self.pages[at.page].len() == PAGE_LEN {
             // Rising keys leave full pages behind.
             let is_appended = at.index == PAGE_LEN && at.page + 1 == self.pages.len();
             let kept = if is_appended { PAGE_LEN } else { PAGE_LEN / 2 };
             let upper = self.pages[at.page].split_off(kept);
-            self.pages.insert(at.page + 1, upper);
+            self.pages.list().insert(at.page + 1, upper);
             if at.index >= kept {
                 at = Position { page: at.page + 1, index: at.index - kept };
             }
@@ -126,19 +127,19 @@ impl<K, V> SortedMap<K, V> {
     fn remove_at(&mut self, at: Position) -> (K, V) {
         let entry = self.pages[at.page].remove(at.index);
         self.len -= 1;
-        if self.pages[at.page].is_empty() {
-            self.pages.remove(at.page);
+        if self.pages[at.page].is_empty() && self.pages.len() > 1 {
+            self.pages.list().remove(at.page);
         } else if let [page, next, ..] = &mut self.pages[at.page.saturating_sub(1)..]
             && merge_if_small(page, next)
         {
-            self.pages.remove(at.page.max(1));
+            self.pages.list().remove(at.page.max(1));
         }
         entry
     }
 
     /// The position of the first key for which `is_before` is false, or the end of the last page.
     fn partition_point(&self, is_before: impl Fn(&K) -> bool) -> Position {
-        let Some((_, earlier)) = self.pages.split_last() else { return Position::default() };
+        let earlier = &self.pages[..self.pages.len() - 1];
         let page = earlier.partition_point(|page| page.last().is_some_and(|(key, _)| is_before(key)));
         Position { page, index: self.pages[page].partition_point(|(key, _)| is_before(key)) }
     }
@@ -235,9 +236,11 @@ impl<K: Ord, V> SortedMap<K, V> {
         K: Borrow<Q>,
     {
         let (Ok(at) | Err(at)) = self.find(key);
-        let Some(page) = self.pages.get_mut(at.page) else { return Self::new() };
-        let mut upper = Self { pages: ManuallyDrop::new(vec![page.split_off(at.index)]), len: 0 };
-        upper.pages.extend(self.pages.drain(at.page + 1..));
+        let mut upper = Self::new();
+        upper.pages[0] = self.pages[at.page].split_off(at.index);
+        if at.page + 1 < self.pages.len() {
+            upper.pages.list().extend(self.pages.list().drain(at.page + 1..));
+        }
         upper.tidy_pages();
         self.tidy_pages();
         upper
@@ -249,7 +252,7 @@ impl<K: Ord, V> SortedMap<K, V> {
         K: Borrow<Q>,
     {
         let at = self.partition_point(|other| other.borrow() < key);
-        let found = self.pages.get(at.page).and_then(|page| page.get(at.index));
+        let found = self.pages[at.page].get(at.index);
         if found.is_some_and(|(other, _)| other.borrow().cmp(key).is_eq()) { Ok(at) } else { Err(at) }
     }
 }

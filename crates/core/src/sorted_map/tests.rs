@@ -15,7 +15,7 @@ fn bound(random: &mut StdRng, key: u32) -> Bound<u32> {
 fn assert_equal(map: &SortedMap<u32, u32>, model: &BTreeMap<u32, u32>) {
     assert_eq!((map.len(), map.iter().len()), (model.len(), model.len()));
     assert!(map.iter().eq(model) && map.iter().rev().eq(model.iter().rev()));
-    assert!(map.pages.iter().all(|page| (1..=PAGE_LEN).contains(&page.len())));
+    assert!(map.is_empty() || map.pages.iter().all(|page| (1..=PAGE_LEN).contains(&page.len())));
 }
 
 #[test]
