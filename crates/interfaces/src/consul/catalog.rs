@@ -28,12 +28,14 @@ use tidings_agent_runtime::formats::json_body::JsonBody;
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_agent_runtime::http::request_json::RequestJson;
 use tidings_agent_runtime::services::owner::InstanceChange;
-use tidings_agent_runtime::services::{ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
+use tidings_agent_runtime::services::{
+    EXTERNAL_NODE, ExistingInstance, ExternalNode, LocalInstance, LocalServiceError,
+};
 use tidings_core::ledger::{Replica, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{Members, Service};
+use tidings_core::view::{Members, Service, ServiceInstance};
 use tidings_registrations::ledger::Removal;
 
 pub(super) async fn services(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
@@ -118,7 +120,14 @@ pub(super) fn on_node<'a>(
         true => node.node == asked,
         false => node.node.eq_ignore_ascii_case(asked) || node.id.eq_ignore_ascii_case(asked),
     };
-    let mut on: Vec<_> = services.iter().flat_map(listed).filter(|one| is_it(&shapes.node_of(one.one))).collect();
+    // To make a node takes long, and all plain instances of a member have the same one.
+    let mut is_of_member = BTreeMap::new();
+    let mut is_on_it = |one: &ServiceInstance| {
+        let is_there = || is_it(&shapes.node_of(one));
+        let has_own_node = one.instance.origin.is_some() || one.instance.meta.contains_key(EXTERNAL_NODE);
+        if has_own_node { is_there() } else { *is_of_member.entry(Arc::as_ptr(&one.member)).or_insert_with(is_there) }
+    };
+    let mut on: Vec<_> = services.iter().flat_map(listed).filter(|one| is_on_it(one.one)).collect();
     let node = members.iter().map(|member| shapes.member(member)).find(is_it);
     let node = node.or_else(|| Some(shapes.node_of(on.first()?.one)))?;
     on.retain(|offered| scope.takes_instance(&offered.instance));

@@ -16,11 +16,13 @@ use tidings_agent_runtime::catalog::index::WatchedSubject;
 use tidings_agent_runtime::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
 use tidings_agent_runtime::catalog::memo::{InstanceMemo, MemoValue, json_text};
 use tidings_agent_runtime::catalog::metadata::client_meta;
+use tidings_agent_runtime::catalog::summaries::ServiceSummaries;
 use tidings_agent_runtime::formats::dubbo::{DubboRole, is_application, is_provider, provider_parameters};
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceStatus};
-use tidings_core::view::ServiceInstance;
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{Service, ServiceInstance};
 
 /// Clients without a stream ask again after this time, because nothing is pushed over UDP.
 const CACHE_MILLIS: u64 = 1_000;
@@ -147,16 +149,24 @@ fn metadata(instance: &Instance, name: &NacosName, is_of_nacos: bool) -> BTreeMa
     fields.chain(client_meta(instance)).map(|(key, value)| (key.to_owned(), value.into_owned())).collect_tree()
 }
 
+/// The names under which clients find the instances of a service. Providers of Dubbo have one for each variant.
+fn names_of(part: &Arc<Service>) -> Vec<String> {
+    let names: BTreeSet<_> = part.all().iter().map(|one| NacosName::of_instance(&one.instance)).collect_tree();
+    names.into_iter().collect()
+}
+
 pub(super) struct NacosListing {
     http: Arc<HttpState>,
     pub(super) clock: RefClock,
     kept_hosts: InstanceMemo<KeptHost>,
+    names: ServiceSummaries<Vec<String>>,
     last_hosts: Mutex<BTreeMap<HostQuery, ServiceInstance>>,
 }
 
 impl NacosListing {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
-        Self { http, clock: RefClock::new(), kept_hosts: InstanceMemo::default(), last_hosts: Mutex::default() }
+        let names = ServiceSummaries::new(&http.reader, Some(&http.changes));
+        Self { http, names, clock: RefClock::new(), kept_hosts: InstanceMemo::default(), last_hosts: Mutex::default() }
     }
 
     /// The [`hosts`](Self::hosts) for an answer, with its time. Counts the request.
@@ -207,15 +217,11 @@ impl NacosListing {
             return Err(self.http.cannot_tell());
         }
         let scope = (parse_namespace(namespace)?, parse_group(group)?);
-        let mut names = BTreeSet::new();
-        for service in self.http.reader.services() {
-            let instances = listed(&service).map(|listed| &listed.one.instance);
-            let in_scope = instances.filter(|instance| (&instance.namespace, &instance.group) == (&scope.0, &scope.1));
-            names.extend(in_scope.map(|instance| NacosName::of_instance(instance)));
-        }
+        let parts = self.names.within(&LookupScope::of(scope.0.as_deref(), scope.1.as_deref()), names_of);
+        let names: BTreeSet<&String> = parts.iter().flat_map(|names| names.iter()).collect_tree();
         let [skipped, size] =
             [page.saturating_sub(1).saturating_mul(size), size].map(|n| n.try_into().unwrap_or(usize::MAX));
-        Ok((names.len(), names.into_iter().skip(skipped).take(size).collect()))
+        Ok((names.len(), names.into_iter().skip(skipped).take(size).cloned().collect()))
     }
 
     fn remember(&self, query: &HostQuery, one: &ServiceInstance, is_enabled: bool) {

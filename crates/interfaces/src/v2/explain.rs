@@ -10,7 +10,7 @@ use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, MemberJs
 use crate::state::HttpState;
 use tidings::internal::Explanation;
 use tidings_agent_runtime::catalog::caller::all_for_caller;
-use tidings_agent_runtime::catalog::listing::{listed, services_with};
+use tidings_agent_runtime::catalog::listing::{listed, listed_with_id, services_with};
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_agent_runtime::verdicts::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 use tidings_core::membership::Member;
@@ -56,8 +56,9 @@ pub(super) async fn instance(
     let services =
         services_with(&http.reader, |one| one.member.peer.id == member.peer.id && one.instance.id().as_str() == id);
     let services = all_for_caller(services);
-    let all = services.iter().flat_map(listed);
-    let found = all.filter(|one| one.member.peer.id == member.peer.id).find(|one| one.instance.id.as_str() == id);
+    let key = Key::from(id.as_str());
+    let mut all = services.iter().flat_map(|service| listed_with_id(service, &key));
+    let found = all.find(|one| one.member.peer.id == member.peer.id);
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("{} has no instance {id:?}", member.name)))?;
     let Explanation { reason, mut story, mut told_by, mut missing, .. } = explain(&http, &member).await?;
     if reason.is_none() {
