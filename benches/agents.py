@@ -47,7 +47,7 @@ def host(agent: int) -> str:
 
 
 def instance_host(number: int) -> str:
-    return f"127.{1 + number // 62_500}.{number // 250 % 250}.{1 + number % 250}"
+    return f"10.{1 + number // 62_500}.{number // 250 % 250}.{1 + number % 250}"
 
 
 def ask(agent: int, path: str, body: object = None) -> Any:
