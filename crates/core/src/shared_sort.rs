@@ -50,14 +50,14 @@ fn sorting_swaps(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) 
 
 #[cfg(test)]
 mod tests {
-    use rand::rngs::StdRng;
+    use rand::rngs::Xoshiro256PlusPlus;
     use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 
     #[test]
     fn the_order_is_that_of_a_stable_sort() {
-        let mut random = StdRng::seed_from_u64(1);
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
         for len in 0..200 {
             let mut items: Vec<(u8, usize)> = (0..len).map(|index| (random.random_range(0..20), index)).collect();
             let mut expected = items.clone();

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use rand::rngs::StdRng;
+use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::{PAGE_LEN, SortedMap};
 
-fn bound(random: &mut StdRng, key: u32) -> Bound<u32> {
+fn bound(random: &mut Xoshiro256PlusPlus, key: u32) -> Bound<u32> {
     [Bound::Included(key), Bound::Excluded(key), Bound::Unbounded][random.random_range(0..3)]
 }
 
@@ -21,7 +21,7 @@ fn assert_equal(map: &SortedMap<u32, u32>, model: &BTreeMap<u32, u32>) {
 #[test]
 fn each_operation_has_the_result_of_a_btree_map() {
     for seed in 0..30 {
-        let mut random = StdRng::seed_from_u64(seed);
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
         let (mut map, mut model) = (SortedMap::new(), BTreeMap::new());
         let keys = [5, 100, 3_000][seed as usize % 3];
         for step in 0..4_000 {
