@@ -117,10 +117,12 @@ dpkg-deb --root-owner-group -Zxz --build "$deb" "dist/tidings_${version}_$archit
 
 step "image"
 image="$stage/image"
-# insert OWNER SOURCE TARGET: adds a layer whose files belong to this user.
+# insert OWNER SOURCE TARGET: adds a layer with one file or directory of this user. `umoci insert` 0.4.7 would leave the
+# end of its archive out.
 insert() {
-    umoci insert --uid-map "$1:$(id -u):1" --gid-map "$1:$(id -g):1" --history.created "$date" \
-        --image "$image:tidings:$version" "$2" "$3"
+    tar --create --file "$stage/layer.tar" --mtime="@$SOURCE_DATE_EPOCH" --owner="$1" --group="$1" --numeric-owner \
+        --transform "s,.*,${3#/}," --directory "$(dirname "$2")" "$(basename "$2")"
+    umoci raw add-layer --history.created "$date" --image "$image:tidings:$version" "$stage/layer.tar"
 }
 date="$(date --utc --date "@$SOURCE_DATE_EPOCH" +%FT%TZ)"
 mkdir -p "$stage/data"
@@ -134,6 +136,10 @@ umoci config --image "$image:tidings:$version" --created "$date" --history.creat
     --architecture "$architecture" --config.user "$IMAGE_USER:$IMAGE_USER" --config.entrypoint /usr/bin/tidings \
     --config.env TIDINGS_DEFAULT_OUTPUT=quiet --config.env XDG_STATE_HOME=/var/lib
 umoci gc --layout "$image"
+# containerd stores this name as it is, and Docker and Kubernetes then look for the full one.
+jq --arg name "docker.io/library/tidings:$version" '.manifests[0].annotations["io.containerd.image.name"] = $name' \
+    "$image/index.json" >"$stage/index.json"
+mv "$stage/index.json" "$image/index.json"
 # `docker load` reads this file; other programs read index.json.
 manifest="$(jq --raw-output '.manifests[0].digest | ltrimstr("sha256:")' "$image/index.json")"
 jq --arg tag "tidings:$version" 'def file: "blobs/" + (.digest | sub(":"; "/"));
