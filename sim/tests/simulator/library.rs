@@ -29,6 +29,15 @@ fn the_small_side_of_a_cut_avoids_the_lost_members_in_each_of_50_seeds() {
     assert_eq!(failed, [0; 0]);
 }
 
+/// In some seeds, the late member observes a lost one. In the last, the founder has dated its losses back.
+#[test]
+fn a_member_that_learns_of_a_partition_late_declares_none_down() {
+    let scenario = library::scenario("late-reports").unwrap();
+    let seeds = (900_100..900_130).chain([910_187]);
+    let failed: Vec<_> = seeds.filter(|seed| !run(&scenario, *seed, RunOptions::default()).is_pass()).collect();
+    assert_eq!(failed, [0; 0]);
+}
+
 #[test]
 fn a_healed_partition_is_one_cluster_again() {
     must_hold("half-split");

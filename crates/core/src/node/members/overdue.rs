@@ -3,6 +3,9 @@
 //! Each member recognises a partition by the times at which the reports reach it, so members can disagree. An overdue
 //! member shows that its observer suspects a partition. All overdue members therefore count as lost together. Otherwise
 //! one member that got a report late would declare the other side down for all.
+//!
+//! That does not help if the late member is itself the observer. So a member that has stalled or was cut off dates the
+//! losses that it then learns of back to the beginning of that trouble.
 
 use std::time::Duration;
 
@@ -13,6 +16,9 @@ use crate::time::Time;
 
 /// How long the final checks may take after `evict_after`.
 const OVERDUE_AFTER: Duration = Duration::from_secs(15);
+
+/// For how long after its own trouble a member may still learn of losses from that time.
+const CATCHES_UP_WITHIN: Duration = Duration::from_secs(10);
 
 /// The members that are overdue.
 #[derive(Default, Debug)]
@@ -25,6 +31,11 @@ pub(super) struct OverdueMembers {
     /// have kept the observers from their checks.
     disturbed_at: Time,
     stalls: u64,
+    /// When this member was last seen without trouble, and the last such time before `disturbed_at`.
+    undisturbed_at: Time,
+    trouble_began: Time,
+    /// The members that may have been lost during such trouble: since when each is unreachable, and when it began.
+    backdated: SortedMap<NodeId, (Time, Time)>,
 }
 
 impl OverdueMembers {
@@ -32,6 +43,9 @@ impl OverdueMembers {
     pub(super) fn note_own_state(&mut self, now: Time, stalls: u64, is_alone: bool) {
         if std::mem::replace(&mut self.stalls, stalls) != stalls || is_alone {
             self.disturbed_at = now;
+            self.trouble_began = self.undisturbed_at;
+        } else {
+            self.undisturbed_at = now;
         }
     }
 
@@ -41,15 +55,30 @@ impl OverdueMembers {
         let is_undisturbed = now.since(self.disturbed_at) >= self.overdue_at_age;
         let is_overdue = |entry: &&RosterEntry| {
             // A member from which messages arrive now and then is not declared down in any case.
-            now.since(entry.silent_since()) >= self.overdue_at_age && (is_undisturbed || self.contains(entry))
+            let is_heard = entry.silent_since() > entry.status.since;
+            let silent_since = if is_heard { entry.silent_since() } else { self.lost_at(entry) };
+            now.since(silent_since) >= self.overdue_at_age && (is_undisturbed || self.contains(entry))
         };
         self.members =
             roster.unreachable().filter(is_overdue).map(|entry| (entry.peer.id, entry.status.since)).collect();
+        self.backdated = roster.unreachable().filter_map(|entry| self.backdating(entry)).collect();
+    }
+
+    fn lost_at(&self, entry: &RosterEntry) -> Time {
+        self.backdating(entry).map_or(entry.status.since, |(_, (_, began))| began)
+    }
+
+    fn backdating(&self, entry: &RosterEntry) -> Option<(NodeId, (Time, Time))> {
+        let since = entry.status.since;
+        let known = self.backdated.get(&entry.peer.id).copied().filter(|(noted, _)| *noted == since);
+        let is_late = (self.trouble_began..self.disturbed_at + CATCHES_UP_WITHIN).contains(&since);
+        let new = (is_late && self.disturbed_at > Time::ZERO).then_some((since, self.trouble_began));
+        Some((entry.peer.id, known.or(new)?))
     }
 
     /// For how long a member has been unreachable. The time is the same for all that are overdue.
     pub(super) fn lost_for(&self, now: Time, entry: &RosterEntry) -> Duration {
-        if self.contains(entry) { self.overdue_at_age } else { now.since(entry.status.since) }
+        if self.contains(entry) { self.overdue_at_age } else { now.since(self.lost_at(entry)) }
     }
 
     fn contains(&self, entry: &RosterEntry) -> bool {

@@ -134,8 +134,8 @@ impl Node {
     /// Checks for a partition, and reports it. If changed states wait to be reported, it is reported with them.
     pub(in crate::node) fn review_partition(&mut self, now: Time, out: &mut Outbox) {
         let is_alone = self.is_cut_off() || self.roster.reachable_len() == 0;
-        self.members.partition.overdue.note_own_state(now, self.detector.counters.stalls, is_alone);
         if self.uses(DetectorMechanism::LateReports) {
+            self.members.partition.overdue.note_own_state(now, self.detector.counters.stalls, is_alone);
             self.members.partition.overdue.update(now, &self.roster, self.config.tuning.detector.evict_after);
         }
         self.check_partition(now, out);
