@@ -130,9 +130,10 @@ impl ResourceSource {
     }
 }
 
-/// Reads `SERVICE[/NAMESPACE[/GROUP]]`. The names for which gRPC servers ask contain a `?`, and are not served.
+/// Reads `SERVICE[~NAMESPACE[~GROUP]]`, or the same with slashes. gRPC makes the name the authority of each call, in
+/// which HTTP/2 allows no slash. The names for which gRPC servers ask contain a `?`, and are not served.
 fn parse_name(name: &str) -> Option<(&str, LookupScope)> {
-    let mut parts = name.splitn(3, '/');
+    let mut parts = name.splitn(3, if name.contains('/') { '/' } else { '~' });
     let service = parts.next().filter(|service| check_name("service", service).is_ok() && !name.contains('?'))?;
     Some((service, LookupScope::of(parts.next(), parts.next())))
 }

@@ -234,3 +234,14 @@ def test_envoy_follows_instances(site, envoy, api_type, balancer):
 
 def reaches(call, backends):
     return {dict(call(b"")[1].initial_metadata())["backend"] for _ in range(6)} == backends
+
+
+@pytest.mark.parametrize("name", ["xds-python", "xds-node"])
+def test_a_grpc_client_finds_a_namespace_and_a_group(site, name):
+    agent = site.agent()
+    places = {"web~test": {"namespace": "test"}, "web~test~vip": {"namespace": "test", "group": "vip"}}
+    for port, (target, place) in zip(site.backends(agent, 2, "unused"), places.items(), strict=True):
+        instance = {"service": "web", "id": str(port), "address": {"host": "127.0.0.1", "port": port}, **place}
+        agent.call("/v2/registrations", "POST", instance, token=TOKEN)
+        sees(site.client(name, "watch", agent, service=target), port)
+        sees(site.client(name, "watch", agent, service=target.replace("~", "/")), port)
