@@ -62,6 +62,17 @@ fn run_beside_the_agent_of_a_file_joins_it_and_requires_its_tokens() {
 }
 
 #[test]
+fn run_with_an_empty_service_joins_the_agent_of_a_file_and_registers_nothing() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (agent, gossip) = Process::node("agent", &[]);
+    let own = format!("name = \"agent\"\nbind = {gossip:?}\nservice = [\"name=db,addr=h:1\"]");
+    let file = write(&dir, "agent.toml", &format!("cluster = {:?}\n{own}", cluster()));
+    let (code, _, said) = output(&mut tidings(&["run", "--config", &file, "", "--", "true"]));
+    assert!(code == Some(0) && said.contains("has joined 1 other member") && !said.contains("db"), "{said}");
+    agent.until("member_up", |line| line["member"] != "agent");
+}
+
+#[test]
 fn run_does_not_become_an_agent_that_is_away() {
     for (name, was_used_by_node, is_of_agent) in
         [("tidings.toml", false, true), ("other.toml", true, true), ("other.toml", false, false)]

@@ -220,23 +220,20 @@ fn a_service_manager_is_notified_of_join_watchdog_reload_and_stop() {
 }
 
 #[test]
-fn a_reload_before_the_join_does_not_report_the_agent_as_ready() {
-    let dir = tempfile::tempdir().expect("a temporary directory");
-    let path = dir.path().join("notify");
-    let socket = UnixDatagram::bind(&path).expect("a socket");
-    socket.set_read_timeout(Some(PATIENCE)).expect("it can be set");
-    // This socket is a seed that never answers.
-    let silent = UdpSocket::bind("127.0.0.1:0").expect("a free port");
-    let seed = silent.local_addr().expect("it is bound").to_string();
-    let mut command = node("a", &["--join", &seed, "--join-policy", "background", "--drain-timeout", "0s"]);
-    let node = Process::start(command.env("NOTIFY_SOCKET", &path));
-    node.until("estimate", |_| true);
-    node.signal("HUP");
-    node.until("reloaded", |_| true);
-    node.signal("TERM");
-    let first = told(&socket, &[]);
-    assert!(first.starts_with("STOPPING=1"), "{first}");
-    assert_eq!(node.end().code(), Some(0));
+fn a_service_manager_does_not_end_an_agent_whose_seeds_are_off() {
+    for (policy, wanted) in [("background", "READY=1"), ("require", "EXTEND_TIMEOUT_USEC=")] {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let path = dir.path().join("notify");
+        let socket = UnixDatagram::bind(&path).expect("a socket");
+        socket.set_read_timeout(Some(PATIENCE)).expect("it can be set");
+        // This socket is a seed that never answers.
+        let silent = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+        let seed = silent.local_addr().expect("it is bound").to_string();
+        let mut command = node("a", &["--join", &seed, "--join-policy", policy]);
+        let _node = Process::start(command.env("NOTIFY_SOCKET", &path));
+        let first = told(&socket, &[]);
+        assert!(first.lines().any(|line| line.starts_with(wanted)), "{policy}: {first}");
+    }
 }
 
 #[test]

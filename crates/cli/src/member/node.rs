@@ -16,7 +16,7 @@ use tokio::time::MissedTickBehavior;
 use super::agent::{Agent, AgentServers, LEAVE_WAIT_MAX, leave_without_drain};
 use super::control::{self, AfterCommand, Control};
 use super::isolation;
-use super::notify::{Notify, ProcessLifetime};
+use super::notify::{Notify, ProcessLifetime, extend_start};
 use super::reload::{NodeSettings, ReloadTarget};
 use super::reload_triggers::ReloadTriggers;
 use super::restart::{self, EndSignals, Ending};
@@ -78,6 +78,7 @@ async fn run_until_left(
     // each of its instances is deregistered.
     let agent = tokio::select! {
         agent = Agent::start(args, member) => agent?,
+        never = extend_start() => match never {},
         // A restart waits until the start is complete. The others may keep instances that are yet to be registered.
         _ = signals.stop.next() => return Ok(()),
         () = output.closed() => return Ok(()),

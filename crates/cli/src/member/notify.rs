@@ -1,6 +1,7 @@
 //! Notifies systemd (`Type=notify`): that the node is ready, how many members are reachable, and that the member still
 //! runs (the watchdog). Does nothing if the service manager does not ask for notifications.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,6 +17,9 @@ use crate::CLI_LOG;
 
 /// Interval for updates of the status text.
 const STATUS_EVERY: Duration = Duration::from_secs(2);
+
+/// The time that remains for the rest of the start after a join: the unit's own `TimeoutStartSec`.
+const START_EXTENSION_US: u32 = 90_000_000;
 
 /// Sends notifications to the service manager until it is dropped.
 #[derive(Debug)]
@@ -35,7 +39,7 @@ pub(crate) enum ProcessLifetime {
 }
 
 impl Notify {
-    /// Starts to send notifications.
+    /// Starts to send notifications. The node counts as ready once it serves, even if its policy lets it join later.
     pub(crate) fn start(services: &LocalServices, lives: ProcessLifetime) -> Self {
         let is_asked = std::env::var_os("NOTIFY_SOCKET").is_some();
         let is_ready = Arc::<AtomicBool>::default();
@@ -85,6 +89,14 @@ impl Drop for Notify {
     }
 }
 
+/// Keeps the service manager from ending a start that still joins. The start has its own limits.
+pub(crate) async fn extend_start() -> Infallible {
+    loop {
+        tokio::time::sleep(STATUS_EVERY).await;
+        send(&[NotifyState::Status("joining"), NotifyState::ExtendTimeoutUsec(START_EXTENSION_US)]);
+    }
+}
+
 fn send(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
         tracing::warn!(target: CLI_LOG, "cannot notify the service manager: {error}");
@@ -92,9 +104,6 @@ fn send(state: &[NotifyState<'_>]) {
 }
 
 async fn send_notifications(registry: Registry, lives: ProcessLifetime, is_ready: Arc<AtomicBool>) {
-    if registry.ready().await.is_err() {
-        return;
-    }
     let mut told = status(&registry);
     is_ready.store(true, Ordering::Relaxed);
     send(&[NotifyState::Ready, NotifyState::Status(&told)]);

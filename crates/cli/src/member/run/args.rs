@@ -86,18 +86,25 @@ pub(crate) struct RunCommandArgs {
     #[arg(long, env = "TIDINGS_JOB", help_heading = "Services")]
     pub(super) job: bool,
 
-    /// A service of the command: its name and port, such as web:8080; or a SPEC as for --service
+    /// A service of the command: its name and port, such as web:8080; or a SPEC as for --service; empty for none
     #[arg(value_name = "SERVICE:PORT", value_parser = parse_own_service, help_heading = None::<&str>)]
-    service_port: Option<ServiceDefinition>,
+    service_port: Option<OwnService>,
 
     /// The command and its arguments, after --
     #[arg(last = true, required = true, value_name = "COMMAND", help_heading = None::<&str>)]
     pub(super) command: Vec<OsString>,
 }
 
-fn parse_own_service(text: &str) -> Result<ServiceDefinition, String> {
+/// The first argument. A unit of systemd gives an empty one for a variable that is not set.
+#[derive(Clone, Debug)]
+struct OwnService(Option<ServiceDefinition>);
+
+fn parse_own_service(text: &str) -> Result<OwnService, String> {
+    if text.is_empty() {
+        return Ok(OwnService(None));
+    }
     let next = if text.contains('=') { "" } else { "; a command to run must follow --" };
-    spec::parse_service(text).map_err(|error| format!("{error}{next}"))
+    spec::parse_service(text).map(|service| OwnService(Some(service))).map_err(|error| format!("{error}{next}"))
 }
 
 impl RunCommandArgs {
@@ -119,7 +126,7 @@ impl RunCommandArgs {
     pub(super) fn gather_services(&mut self, of_file: usize) -> Result<(), CliFailure> {
         let NodeArgs { service: services, name, .. } = &mut self.node;
         let mut of_file = services.split_off(services.len() - of_file);
-        if let Some(first) = self.service_port.take() {
+        if let Some(OwnService(Some(first))) = self.service_port.take() {
             of_file.retain(|other| instance_id(&other.instance, name) != instance_id(&first.instance, name));
             services.insert(0, first);
         }
