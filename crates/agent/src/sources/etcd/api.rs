@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use data_encoding::BASE64;
 use http::header::AUTHORIZATION;
-use http::{HeaderValue, Method};
+use http::{HeaderValue, Method, StatusCode};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
@@ -68,7 +68,12 @@ impl<'a> EtcdClient<'a> {
         request.headers_mut().extend(self.token.clone().map(|token| (AUTHORIZATION, token)));
         // Otherwise a watch at a server without a leader falls silent.
         request.headers_mut().insert("grpc-metadata-hasleader", HeaderValue::from_static("true"));
-        self.client.send(request, ANSWER_WITHIN).await
+        self.client.send(request, ANSWER_WITHIN).await.map_err(|error| match error.status() {
+            Some(StatusCode::NOT_FOUND) if error.to_string().contains("page not found") => {
+                SourceError::new(format!("{error}; etcd 3.4 needs enable-grpc-gateway: true in its configuration file"))
+            }
+            _ => error,
+        })
     }
 }
 
