@@ -29,7 +29,7 @@ fn the_small_side_of_a_cut_avoids_the_lost_members_in_each_of_50_seeds() {
     assert_eq!(failed, [0; 0]);
 }
 
-/// In some seeds, the late member observes a lost one. In the last, the founder has dated its losses back.
+/// In some seeds, the late member observes a lost one. In the last, the founder has just been alone.
 #[test]
 fn a_member_that_learns_of_a_partition_late_declares_none_down() {
     let scenario = library::scenario("late-reports").unwrap();

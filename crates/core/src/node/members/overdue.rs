@@ -4,8 +4,8 @@
 //! member shows that its observer suspects a partition. All overdue members therefore count as lost together. Otherwise
 //! one member that got a report late would declare the other side down for all.
 //!
-//! That does not help if the late member is itself the observer. So a member that has stalled or was cut off dates the
-//! losses that it then learns of back to the beginning of that trouble.
+//! That does not help if the late member is itself the observer. So after a member has stalled or was cut off, the
+//! losses that it learns of may date from any time since the beginning of that trouble.
 
 use std::time::Duration;
 
@@ -19,6 +19,13 @@ const OVERDUE_AFTER: Duration = Duration::from_secs(15);
 
 /// For how long after its own trouble a member may still learn of losses from that time.
 const CATCHES_UP_WITHIN: Duration = Duration::from_secs(10);
+
+/// How long ago a member was lost, as far as this member can tell.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LossAge {
+    pub(super) at_least: Duration,
+    pub(super) at_most: Duration,
+}
 
 /// The members that are overdue.
 #[derive(Default, Debug)]
@@ -55,17 +62,11 @@ impl OverdueMembers {
         let is_undisturbed = now.since(self.disturbed_at) >= self.overdue_at_age;
         let is_overdue = |entry: &&RosterEntry| {
             // A member from which messages arrive now and then is not declared down in any case.
-            let is_heard = entry.silent_since() > entry.status.since;
-            let silent_since = if is_heard { entry.silent_since() } else { self.lost_at(entry) };
-            now.since(silent_since) >= self.overdue_at_age && (is_undisturbed || self.contains(entry))
+            now.since(entry.silent_since()) >= self.overdue_at_age && (is_undisturbed || self.contains(entry))
         };
         self.members =
             roster.unreachable().filter(is_overdue).map(|entry| (entry.peer.id, entry.status.since)).collect();
         self.backdated = roster.unreachable().filter_map(|entry| self.backdating(entry)).collect();
-    }
-
-    fn lost_at(&self, entry: &RosterEntry) -> Time {
-        self.backdating(entry).map_or(entry.status.since, |(_, (_, began))| began)
     }
 
     fn backdating(&self, entry: &RosterEntry) -> Option<(NodeId, (Time, Time))> {
@@ -77,8 +78,12 @@ impl OverdueMembers {
     }
 
     /// For how long a member has been unreachable. The time is the same for all that are overdue.
-    pub(super) fn lost_for(&self, now: Time, entry: &RosterEntry) -> Duration {
-        if self.contains(entry) { self.overdue_at_age } else { now.since(self.lost_at(entry)) }
+    pub(super) fn lost_for(&self, now: Time, entry: &RosterEntry) -> LossAge {
+        if self.contains(entry) {
+            return LossAge { at_least: self.overdue_at_age, at_most: self.overdue_at_age };
+        }
+        let earliest = self.backdating(entry).map_or(entry.status.since, |(_, (_, began))| began);
+        LossAge { at_least: now.since(entry.status.since), at_most: now.since(earliest) }
     }
 
     fn contains(&self, entry: &RosterEntry) -> bool {

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::overdue::OverdueMembers;
+use super::overdue::{LossAge, OverdueMembers};
 use crate::detector::DetectorMechanism;
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
 use crate::membership::roster::{Roster, RosterEntry};
@@ -155,7 +155,7 @@ fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &O
     if !may_be_partition(roster, own.zone) {
         return SortedSet::new();
     }
-    let mut zones = SortedMap::<&str, Option<Vec<(Duration, NodeId)>>>::new();
+    let mut zones = SortedMap::<&str, Option<Vec<(LossAge, NodeId)>>>::new();
     let mut lost = Vec::new();
     let mut present = Vec::new();
     for entry in roster.present().filter(|entry| !entry.has_ended()) {
@@ -262,9 +262,14 @@ fn sides(roster: &Roster, own_zone: &Arc<str>) -> Partition {
 /// The largest group in which each member became unreachable within [`LOST_TOGETHER_WITHIN`] of the previous one. The
 /// whole group may take longer: a few members that are cut off notice one after another that they do not reach the
 /// others, which takes up to half a minute over long distances.
-fn largest_together(mut lost: Vec<(Duration, NodeId)>) -> Vec<NodeId> {
-    lost.sort_shared_by_key(|(lost_for, id)| (Reverse(*lost_for), *id));
-    let groups = lost.chunk_by(|before, next| before.0 - next.0 <= LOST_TOGETHER_WITHIN);
+fn largest_together(mut lost: Vec<(LossAge, NodeId)>) -> Vec<NodeId> {
+    lost.sort_shared_by_key(|(age, id)| (Reverse(age.at_most), *id));
+    let mut latest_of_group = Duration::MAX;
+    let groups = lost.chunk_by(|(before, _), (next, _)| {
+        // No loss of an earlier group is later than one of this group.
+        latest_of_group = latest_of_group.min(before.at_least);
+        latest_of_group.saturating_sub(next.at_most) <= LOST_TOGETHER_WITHIN
+    });
     groups.max_by_key(|group| group.len()).unwrap_or_default().iter().map(|(_, id)| *id).collect()
 }
 
@@ -274,9 +279,20 @@ mod tests {
     use crate::effect::Input;
     use crate::node::tests::{TestNodes, addr};
 
+    fn lost_between(earliest_s: u64, latest_s: u64) -> LossAge {
+        LossAge { at_least: Duration::from_secs(60 - latest_s), at_most: Duration::from_secs(60 - earliest_s) }
+    }
+
+    #[test]
+    fn a_loss_that_may_be_older_joins_groups_and_splits_none() {
+        let lost = [(0, 0), (4, 14), (4, 6), (17, 17), (23, 23)].into_iter().zip(1..);
+        let lost = lost.map(|((earliest, latest), id)| (lost_between(earliest, latest), NodeId(id)));
+        assert_eq!(largest_together(lost.collect()), [1, 2, 3, 4].map(NodeId));
+    }
+
     #[test]
     fn members_lost_within_seconds_of_each_other_form_a_group() {
-        let at = |seconds: u64| Duration::from_secs(60 - seconds);
+        let at = |seconds| lost_between(seconds, seconds);
         let lost = [0, 4, 8, 12, 30, 34, 60].iter().zip(1..).map(|(seconds, id)| (at(*seconds), NodeId(id)));
         let together: Vec<_> = largest_together(lost.collect()).iter().map(|id| id.0).collect();
         assert_eq!(together, [1, 2, 3, 4]);
