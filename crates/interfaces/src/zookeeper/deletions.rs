@@ -19,6 +19,9 @@ use tidings_registrations::ledger::Removal;
 /// How long a session has to create its node again. It needs one round trip; the rest is for a pause of its process.
 const RECREATION_WAIT: Duration = Duration::from_secs(5);
 
+/// How long a drain waits after a completion. Members ignore records that arrive after the leave message.
+const SPREADS_WITHIN: Duration = Duration::from_secs(1);
+
 pub(super) struct NodeDeletions {
     http: Arc<HttpState>,
     /// Only ids with an operator's change are here, so the limit on those changes bounds this too.
@@ -79,6 +82,7 @@ impl NodeDeletions {
         }
         let Some(deletion) = self.pending().remove(&id) else { return };
         self.complete(id, deletion.rank).await;
+        tokio::time::sleep(SPREADS_WITHIN).await;
     }
 
     /// The removal has the rank of the deletion, so it spares a node that was created at another agent meanwhile.
