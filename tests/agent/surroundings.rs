@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{TcpStream, UdpSocket};
+use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
@@ -216,6 +216,28 @@ fn a_service_manager_is_notified_of_join_watchdog_reload_and_stop() {
     told(&socket, &["READY=1"]);
     node.signal("TERM");
     told(&socket, &["STOPPING=1", "EXTEND_TIMEOUT_USEC="]);
+    assert_eq!(node.end().code(), Some(0));
+}
+
+#[test]
+fn a_reload_before_the_first_check_does_not_report_the_agent_as_ready() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let path = dir.path().join("notify");
+    let socket = UnixDatagram::bind(&path).expect("a socket");
+    socket.set_read_timeout(Some(PATIENCE)).expect("it can be set");
+    // This server never answers, so the first check does not end.
+    let silent = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let addr = silent.local_addr().expect("it is bound");
+    let service = format!("name=web,addr={addr},check=http://{addr}/ interval=60s timeout=60s");
+    let mut command = node("a", &["--service", &service, "--drain-timeout", "0s"]);
+    let node = Process::start(command.env("NOTIFY_SOCKET", &path));
+    node.until("estimate", |_| true);
+    node.signal("HUP");
+    node.until("reloaded", |_| true);
+    node.signal("TERM");
+    let mut messages = (0..LINES_MAX).map(|_| told(&socket, &[]));
+    let first = messages.find(|message| !message.starts_with("STATUS=joining")).expect("a further message");
+    assert!(first.starts_with("STOPPING=1"), "{first}");
     assert_eq!(node.end().code(), Some(0));
 }
 
