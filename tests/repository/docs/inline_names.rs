@@ -222,7 +222,9 @@ impl KnownNames {
             return Ok(());
         }
         let exists = if word.split_once('/').is_some_and(|(first, _)| ROOT_DIRS.contains(&first)) {
-            root().join(word).exists() || root().join(Path::new(page).with_file_name(word)).exists()
+            // The output of a build is missing in a clean checkout.
+            let is_built = word.split('/').any(|part| ["target", "node_modules", "__pycache__"].contains(&part));
+            !is_built && (root().join(word).exists() || root().join(Path::new(page).with_file_name(word)).exists())
         } else {
             let is_source = SOURCE_ENDINGS.iter().any(|ending| word.ends_with(ending)) && !word.starts_with(['/', '.']);
             !is_source || self.has_source(word)
