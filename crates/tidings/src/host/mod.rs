@@ -11,6 +11,8 @@ mod netlink;
 pub(crate) mod panics;
 pub(crate) mod random;
 pub(crate) mod signals;
+#[cfg(all(feature = "http", target_os = "linux"))]
+pub(crate) mod silence_limit;
 mod sock_diag;
 pub(crate) mod socket_owner;
 pub(crate) mod tcp;

@@ -7,7 +7,8 @@ use socket2::{Socket, Type};
 
 const AF_NETLINK: i32 = 16;
 const NLMSG_DONE: u16 = 3;
-const NLM_F_REQUEST_DUMP: u16 = 0x301;
+const NLM_F_REQUEST: u16 = 1;
+const NLM_F_DUMP: u16 = 0x300;
 
 /// Lower types are those of netlink itself, such as that of an error.
 const NLMSG_MIN_TYPE: u16 = 16;
@@ -25,7 +26,12 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
 /// Sends a request of the type `kind`, and gives the body of each message of the answer to `each`. Other systems than
 /// Linux have no messages.
-pub(super) fn dump(protocol: i32, kind: u16, body: &[u8], mut each: impl FnMut(&[u8])) -> io::Result<()> {
+pub(super) fn dump(protocol: i32, kind: u16, body: &[u8], each: impl FnMut(&[u8])) -> io::Result<()> {
+    ask(protocol, kind, NLM_F_DUMP, body, each)
+}
+
+/// Like [`dump`]. Without the flag for a dump, the answer is a single message.
+pub(super) fn ask(protocol: i32, kind: u16, flags: u16, body: &[u8], mut each: impl FnMut(&[u8])) -> io::Result<()> {
     if !cfg!(target_os = "linux") {
         return Ok(());
     }
@@ -33,14 +39,15 @@ pub(super) fn dump(protocol: i32, kind: u16, body: &[u8], mut each: impl FnMut(&
     socket.set_read_timeout(Some(ANSWER_WITHIN))?;
     let mut request = ((HEADER_BYTES + body.len()) as u32).to_ne_bytes().to_vec();
     request.extend(kind.to_ne_bytes());
-    request.extend(NLM_F_REQUEST_DUMP.to_ne_bytes());
+    request.extend((NLM_F_REQUEST | flags).to_ne_bytes());
     request.resize(HEADER_BYTES, 0);
     request.extend(body);
     socket.send(&request)?;
     let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
     loop {
         let len = socket.read(&mut buffer)?;
-        if read_messages(&buffer[..len], &mut each).ok_or(io::ErrorKind::Unsupported)? {
+        let is_done = read_messages(&buffer[..len], &mut each).ok_or(io::ErrorKind::Unsupported)?;
+        if is_done || flags != NLM_F_DUMP {
             return Ok(());
         }
     }

@@ -33,3 +33,24 @@ pub(super) fn each_socket(states: &[u8], port: u16, mut each: impl FnMut(&[u8]))
     }
     Ok(())
 }
+
+/// The `inet_diag_msg` of one connection. Unlike a list, it costs the same with any number of sockets.
+#[cfg(all(feature = "http", target_os = "linux"))]
+pub(super) fn connection(local: std::net::SocketAddr, peer: std::net::SocketAddr) -> io::Result<Vec<u8>> {
+    let mut request = vec![if local.is_ipv4() { AF_INET } else { AF_INET6 }, IPPROTO_TCP, 0, 0];
+    request.extend(u32::MAX.to_ne_bytes());
+    request.extend(local.port().to_be_bytes());
+    request.extend(peer.port().to_be_bytes());
+    for end in [local, peer] {
+        match end.ip() {
+            std::net::IpAddr::V4(ip) => request.extend(ip.octets().into_iter().chain([0; 12])),
+            std::net::IpAddr::V6(ip) => request.extend(ip.octets()),
+        }
+    }
+    // Any interface, and `INET_DIAG_NOCOOKIE`.
+    request.extend([0; 4]);
+    request.resize(REQUEST_BYTES, 0xff);
+    let mut found = Vec::new();
+    super::netlink::ask(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, 0, &request, |socket| found = socket.to_vec())?;
+    Ok(found)
+}

@@ -17,7 +17,7 @@ use hyper::body::Incoming;
 use hyper_rustls::{FixedServerNameResolver, HttpsConnector, MaybeHttpsStream};
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::{Client, Error as ClientError};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioExecutor, TokioTimer};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::time::timeout;
@@ -31,7 +31,8 @@ use super::outcome::Outcome;
 use super::request_body::{AttemptBody, BoxError, boxed};
 use super::run::{CallError, ServiceClient};
 use super::{Call, InstancePicker, Picker};
-use crate::host::tcp::TcpStream;
+#[cfg(target_os = "linux")]
+use crate::host::silence_limit::SilenceLimit;
 use tidings_core::records::Endpoint;
 
 pub use super::http_rules::{CONNECT_WITHIN, REPEATED_BODY_MAX};
@@ -95,7 +96,12 @@ pub struct HttpClient<P = Picker> {
 
 /// Makes the connections. All its errors are [`io::Error`]s, so that they can be told from errors of the connection
 /// pool.
-type Connector = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, io::Error>;
+type Connector = BoxCloneSyncService<Uri, MaybeHttpsStream<InstanceConnection>, io::Error>;
+
+#[cfg(target_os = "linux")]
+type InstanceConnection = SilenceLimit;
+#[cfg(not(target_os = "linux"))]
+type InstanceConnection = hyper_util::rt::TokioIo<crate::host::tcp::TcpStream>;
 
 impl<P> Clone for HttpClient<P> {
     fn clone(&self) -> Self {
@@ -151,10 +157,10 @@ fn connector(tls: Option<(ServerName<'static>, ClientConfig)>, is_http2: bool) -
     http.set_nodelay(true);
     http.set_keepalive(Some(SILENT_WITHIN / 2));
     http.set_keepalive_interval(Some(SILENT_WITHIN / 4));
-    #[cfg(target_os = "linux")]
-    http.set_tcp_user_timeout(Some(SILENT_WITHIN));
     #[cfg(feature = "simulation")]
     let http = crate::simulation::adapters::connector(http, SILENT_WITHIN);
+    #[cfg(target_os = "linux")]
+    let http = tower::util::MapResponse::new(http, |stream| SilenceLimit::new(stream, SILENT_WITHIN));
     let is_tls = tls.is_some();
     let (name, mut config) = tls.unwrap_or_else(|| (ServerName::from(std::net::Ipv4Addr::LOCALHOST), no_tls()));
     config.alpn_protocols = vec![if is_http2 { b"h2".to_vec() } else { b"http/1.1".to_vec() }];
