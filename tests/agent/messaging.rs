@@ -118,6 +118,8 @@ fn an_empty_target_is_an_error_and_a_wildcard_gets_a_warning() {
         let (code, _, error) = output(&mut tidings_at(&http, &line.split(' ').collect::<Vec<_>>()));
         assert!(code == Some(2) && error.contains("must not be empty"), "{line}: {error}");
     }
+    let (status, text) = request(&http, "POST", "/v2/queries/t", "", &json!({ "members": [] })).expect("an answer");
+    assert!(status == 400 && text.contains("leave it out to ask all members"), "{status} {text}");
     assert!(output(&mut tidings_at(&http, &["publish", "cache/*", "x"])).2.contains("no wildcards"));
 }
 

@@ -120,9 +120,10 @@ pub struct QueryRequestJson {
     /// Only members with all these tags. An empty map is no condition.
     #[serde(default)]
     pub tags: std::collections::BTreeMap<String, String>,
-    /// Only members with one of these names. **An empty list is no condition, and asks all members.**
-    #[serde(default)]
-    pub members: Vec<String>,
+    /// Only members with one of these names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1))]
+    pub members: Option<Vec<String>>,
     /// How long the members are waited for; 5,000 by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = TIMEOUT_MAX_MS))]

@@ -63,14 +63,15 @@ pub struct QueryArgs {
 
 pub(in crate::commands) async fn run(args: QueryArgs, output: &Output) -> Result<(), CliFailure> {
     let path = format!("{}?stream=true", path_of("queries", "topic", &args.topic)?);
+    let members: Vec<_> = args.member.into_iter().flat_map(|names| names.0).collect();
     let request = QueryRequestJson {
         content: args.data.as_deref().map(data_of).transpose()?.unwrap_or_default(),
         service: args.service,
         tags: merged(&args.tag)?.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
-        members: args.member.into_iter().flat_map(|names| names.0).collect(),
+        members: (!members.is_empty()).then_some(members),
         timeout_ms: Some(millis(args.within)),
     };
-    let has_target = request.service.is_some() || !request.tags.is_empty() || !request.members.is_empty();
+    let has_target = request.service.is_some() || !request.tags.is_empty() || request.members.is_some();
     let (api, screen) = args.common.open(output)?;
     let mut events = api.events_of(Method::POST, &path, Some(&json!(request))).await?;
     let mut answers = Vec::new();

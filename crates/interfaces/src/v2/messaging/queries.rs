@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::{LastParameter, bytes_of};
@@ -31,13 +32,18 @@ pub(super) async fn ask(
 ) -> Result<Response, ErrorResponse> {
     require_topic(&topic)?;
     let QueryRequestJson { content, service, tags, members, timeout_ms } = read(body)?;
+    // A list that a program has computed can be empty by mistake.
+    if members.as_ref().is_some_and(Vec::is_empty) {
+        let text = "the list of members is empty; leave it out to ask all members";
+        return Err(ErrorResponse::new(StatusCode::BAD_REQUEST, text));
+    }
     // An agent that is joining would ask only the members that it knows so far.
     http.require_ready()?;
     let query = http.registry.query(&topic, bytes_of(&content)?);
     let query = query.with_timeout(timeout_ms.map_or(QUERY_TIMEOUT, Duration::from_millis));
     let query = service.iter().fold(query, |query, service| query.to_service(service));
     let query = tags.iter().fold(query, |query, (key, value)| query.with_tag(key, value));
-    let query = members.iter().fold(query, |query, member| query.to_member(member));
+    let query = members.iter().flatten().fold(query, |query, member| query.to_member(member));
     if flag(&parameters, "stream")? {
         return Ok(EventStreamPlace::take(http.transport())?.respond(AnswerEvents(Some(query.await?))));
     }
