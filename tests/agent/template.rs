@@ -307,6 +307,21 @@ fn no_two_items_get_the_same_name() {
 }
 
 #[test]
+fn once_runs_a_failing_check_once_although_another_template_needs_further_services() {
+    let folder = Folder::new("text");
+    let _agent = agent(&folder.http);
+    definition(&folder.http, "db", "");
+    let [other, other_out, out, checks] =
+        ["other.j2", "other", "out", "checks"].map(|name| folder.path(name).display().to_string());
+    let by_id = "{% for i in instances('web') %}{{ instances(i.id) | length }}{% endfor %}";
+    std::fs::write(&other, by_id).expect("it can be written");
+    let check = format!("{out}:sh -c 'echo ran >>{checks}; false' {{}}");
+    let (code, _, stderr) = folder.run(&[&format!("{other}:{other_out}"), "--once", "--check", &check]);
+    assert_eq!(code, Some(1), "{stderr}");
+    assert_eq!([folder.text("checks"), folder.text("other")], ["ran\n", "0"]);
+}
+
+#[test]
 fn a_file_that_fails_its_check_does_not_replace_the_old_one_until_a_change_mends_it() {
     let folder = Folder::new(LIST);
     let _agent = agent(&folder.http);

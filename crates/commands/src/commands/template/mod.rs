@@ -517,6 +517,9 @@ impl TemplateRunner<'_> {
     /// Creates each file from its template, and writes those that changed.
     async fn make(&mut self, args: &TemplateArgs, scene: &AgentView) {
         for job in &mut self.jobs {
+            if args.once && job.rejection.is_some() {
+                continue;
+            }
             let updated = job.update(args, scene, &mut self.renderer).await;
             if updated.is_ok() {
                 // The log then says that the file is up to date again.
