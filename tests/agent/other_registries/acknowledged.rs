@@ -72,6 +72,25 @@ async fn a_second_registration_in_the_catalog_replaces_the_first() {
 }
 
 #[tokio::test]
+async fn an_entry_takes_no_check_with_a_secret_because_its_checks_reach_all_members() {
+    let a = agent("a", &[]).await;
+    a.put("web/1", "10.0.0.1:80", 0).await.unwrap();
+    let add = async |url: &str, header: Value| {
+        let check = json!({ "Name": "c", "ServiceID": "web/1", "HTTP": url, "Header": header, "Interval": "1h" });
+        a.call("PUT", "/v1/agent/check/register", check).await
+    };
+    for (url, header) in [
+        ("http://127.0.0.1:1/", json!({ "Authorization": ["Bearer hidden"] })),
+        ("http://127.0.0.1:1/?token=hidden", json!({})),
+        ("http://me:hidden@127.0.0.1:1/", json!({})),
+    ] {
+        let (status, text) = add(url, header).await;
+        assert!(status == 400 && text.contains("all members can read") && !text.contains("hidden"), "{status} {text}");
+    }
+    assert_eq!(add("http://127.0.0.1:1/health", json!({})).await.0, 200);
+}
+
+#[tokio::test]
 async fn an_instance_that_an_operator_has_enabled_stays_so_when_it_registers_as_disabled() {
     let a = agent("a", &[]).await;
     for (method, enabled, listed) in [("POST", false, 0), ("PUT", true, 1), ("POST", false, 1), ("PUT", false, 0)] {

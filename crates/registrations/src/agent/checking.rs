@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::answers::{FailedSave, Promise};
+use super::entry_health::check_no_secret;
 use super::standing_in::is_entry;
 use super::{AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, WriteTicket};
 use crate::SERVICES_LOG;
@@ -124,6 +125,9 @@ impl AgentWrites {
             check.id = if check.name.is_empty() { Arc::from(default) } else { Arc::clone(&check.name) };
         }
         origin.validate(&check)?;
+        if let Some(own) = of.and_then(|of| self.own.get(of)) {
+            check_no_secret(own, &check, origin)?;
+        }
         let id = Arc::clone(&check.id);
         match self.owner_of_check(&id) {
             Some(owner) if owner == of => {}

@@ -6,7 +6,8 @@ use super::AgentWrites;
 use super::saving::checks_of_clients;
 use super::standing_in::is_entry;
 use crate::check_state::CheckState;
-use crate::checks::Level;
+use crate::checks::{Check, CheckError, Level};
+use crate::definition::Origin;
 use crate::entry_definition::EntryDefinition;
 use crate::registered_instance::{CheckStates, RegisteredInstance};
 use crate::rule_keys::HOLDER_ZONE;
@@ -21,6 +22,14 @@ pub(super) struct ReplacedEntry {
     /// `None` unless another agent serves the entry.
     pub(super) checks_elsewhere: Option<Vec<SavedCheck>>,
     pub(super) inherited_maintenance: Option<Box<HolderMaintenance>>,
+}
+
+/// The checks that clients give to an entry travel to all members, so that a stand-in can run them.
+pub(super) fn check_no_secret(own: &OwnInstance, check: &Check, origin: Origin) -> Result<(), CheckError> {
+    if origin == Origin::Client && check.kind.may_hold_secret() && is_entry(own) {
+        return Err(CheckError::SecretOfEntry { id: check.id.chars().take(64).collect() });
+    }
+    Ok(())
 }
 
 impl AgentWrites {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::answers::{FailedSave, Promise};
-use super::entry_health::ReplacedEntry;
+use super::entry_health::{ReplacedEntry, check_no_secret};
 use super::undoing::needs_save;
 use super::{AgentSetup, AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX, WriteTicket};
 use crate::checks::{Check, CheckOutcome, Level};
@@ -287,6 +287,9 @@ impl AgentWrites {
         };
         let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(instance), OwnerKind::Agent, serial);
+        if !request.is_move {
+            registration.checks.values().try_for_each(|state| check_no_secret(&own, &state.check, state.origin))?;
+        }
         own.health = self.health(&own, &registration);
         Ok(PlannedRegistration { own, registration, reports, needs_save })
     }

@@ -74,6 +74,15 @@ pub enum CheckError {
         /// The first character that is not allowed.
         character: char,
     },
+    /// A check that may hold a secret is meant for an entry.
+    #[error(
+        "the check {id:?} has a password, a query, headers or a body, but all members can read the checks of a shared \
+         instance without a lease; leave these out, or register the instance at the agent of its machine"
+    )]
+    SecretOfEntry {
+        /// The id of the check.
+        id: String,
+    },
 }
 
 /// Refuses a text of more than `limit` bytes.
