@@ -1,5 +1,8 @@
 //! Streams of xDS.
 
+use std::net::SocketAddr;
+
+use tidings::Instance;
 use tidings_interfaces::xds::messages::{NodeMetadata, NodeMetadataValue, RouteConfiguration, XdsCluster, XdsNode};
 
 use crate::other_registries::*;
@@ -17,6 +20,22 @@ async fn xds_pushes_a_new_instance_and_ends_with_the_agent() {
     }
     a.http.close().await;
     assert_refused(soon(responses.message()).await, "shutting down");
+}
+
+#[tokio::test]
+async fn a_tilde_separates_the_namespace_unless_the_name_has_a_slash() {
+    let a = agent("a", &[]).await;
+    let at = |service: &str, host: u8| Instance::new(service, SocketAddr::from(([10, 0, 0, host], 80))).unwrap();
+    a.registry.register(at("web", 1).with_namespace("test")).await.unwrap().keep();
+    a.registry.register(at("web~test", 2)).await.unwrap().keep();
+    for (name, address) in [("web~test", "10.0.0.1"), ("web/test", "10.0.0.1"), ("web~test/", "10.0.0.2")] {
+        let (type_url, resource_names) = (ResourceType::Endpoints.url().into(), vec![name.into()]);
+        let request = tokio_stream::once(DiscoveryRequest { type_url, resource_names, ..Default::default() });
+        let responses = a.stream::<_, DiscoveryResponse>(ADS, request.chain(tokio_stream::pending())).await;
+        let encoded = next(&mut responses.unwrap()).await.resources.remove(0).value;
+        let text = String::from_utf8_lossy(&encoded);
+        assert!(text.contains(address) && text.matches("10.0.0.").count() == 1, "{name}: {text:?}");
+    }
 }
 
 #[tokio::test]
