@@ -22,6 +22,21 @@ spec:
       terminationGracePeriodSeconds: 30
       tolerations:
         - operator: Exists
+      # The kubelet creates the data directory for root, and the image of tidings has no chown.
+      initContainers:
+        - name: data-owner
+          image: busybox:1.37
+          command: [chown, "65532:65532", /var/lib/tidings]
+          securityContext:
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+              add: [CHOWN]
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/tidings
       containers:
         - name: tidings
           image: tidings:0.2.0
@@ -106,8 +121,11 @@ spec:
             - name: data
               mountPath: /var/lib/tidings
       volumes:
+        # Registrations must outlive the pod, which each upgrade replaces.
         - name: data
-          emptyDir: {}
+          hostPath:
+            path: /var/lib/tidings-daemonset
+            type: DirectoryOrCreate
 ---
 apiVersion: v1
 kind: Service

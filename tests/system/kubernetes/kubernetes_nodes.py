@@ -74,7 +74,8 @@ class RunningPod:
     def __init__(self, kubernetes: ControlPlane, host: Host, pod: Json) -> None:
         self.kubernetes, self.host, self.spec = kubernetes, host, pod["spec"]
         self.name, self.app = pod["metadata"]["name"], pod["metadata"]["labels"]["app"]
-        self.containers = self.spec.get("initContainers", []) + self.spec["containers"]
+        sidecars = [one for one in self.spec.get("initContainers", []) if "restartPolicy" in one]
+        self.containers = sidecars + self.spec["containers"]
         self.processes: list[Process] = []
         self.is_ready = False
         self.dir = host.network.dir / self.name

@@ -39,8 +39,6 @@ class Pod:
         self.host = Host(network, self.ip)
         self.secrets = {"tidings-key": {"key": network.key}}
         self.dir = f"{network.dir}/{name}"
-        os.mkdir(self.dir)
-        os.chown(self.dir, int(IMAGE_USER), int(IMAGE_USER))
 
     def environment_of(self, container):
         fields = dict.fromkeys(["metadata.name", "spec.nodeName"], self.name)
@@ -76,9 +74,27 @@ class Pod:
         url = f"http://{http.get('host', self.ip)}:{http['port']}{http['path']}"
         return self.run(container, "curl", "--silent", "--fail", url).returncode == 0
 
+    def make_volume(self):
+        (volume,) = self.spec["volumes"]
+        if "emptyDir" in volume:
+            shutil.rmtree(self.dir, ignore_errors=True)
+        if not os.path.exists(self.dir):
+            os.mkdir(self.dir)
+            os.chmod(self.dir, 0o777 if "emptyDir" in volume else 0o755)
+
+    def run_as_root(self, container):
+        added = "".join(f",+{name.lower()}" for name in container["securityContext"]["capabilities"]["add"])
+        (mount,) = container["volumeMounts"]
+        words = [word.replace(mount["mountPath"], self.dir) for word in container["command"]]
+        subprocess.run(["setpriv", f"--bounding-set=-all{added}", *words], check=True)
+
     def start(self):
-        for container in self.spec.get("initContainers", []) + self.spec["containers"]:
+        self.make_volume()
+        for container in self.spec["initContainers"] + self.spec["containers"]:
             name = container["name"]
+            if container in self.spec["initContainers"] and "restartPolicy" not in container:
+                self.run_as_root(container)
+                continue
             command = self.command(container["command"])
             self.running[name] = self.host.launch(name, *command, env=self.environment_of(container), cwd=self.dir)
             for kind in ["startupProbe", "readinessProbe", "livenessProbe"]:
@@ -102,7 +118,8 @@ class Pod:
 
         with ThreadPoolExecutor() as threads:
             programs = [threads.submit(end_container, container, []) for container in self.spec["containers"]]
-            sidecars = [threads.submit(end_container, sidecar, programs) for sidecar in self.spec["initContainers"]]
+            running = [one for one in self.spec["initContainers"] if "restartPolicy" in one]
+            sidecars = [threads.submit(end_container, sidecar, programs) for sidecar in running]
             return [ended.result() for ended in programs + sidecars]
 
 
@@ -152,3 +169,17 @@ def test_pods_find_each_other_and_drain_before_they_end(network):
         assert last.passes(sidecar, sidecar["startupProbe"]), f"the agent ended before {container}"
 
     assert last.end(check_drained) == [-signal.SIGTERM, 0]
+
+
+def test_a_registration_outlives_the_pod_of_its_agent(network):
+    network.dir.chmod(0o755)
+    shutil.copy(network.binary, network.dir / "tidings")
+    (spec,) = [one["spec"]["template"]["spec"] for one in MANIFESTS if one["kind"] == "DaemonSet"]
+    node = Pod(network, "node", spec)
+    network.set_names({"tidings-seeds": [node.ip]})
+    node.start()
+    agent = spec["containers"][0]
+    assert node.run(agent, "/usr/bin/tidings", "register", "name=db,addr=db.example:5432").returncode == 0
+    assert node.end(lambda _: None) == [0]
+    node.start()
+    assert b"db.example:5432" in node.run(agent, "/usr/bin/tidings", "get", "db").stdout
