@@ -24,7 +24,7 @@ use tidings_interfaces::etcd::entry::EtcdEntry;
 use self::interfaces::{Interface, Interfaces};
 use self::screens::{JsonLines, Screens, command};
 use crate::support::members::{builder, soon};
-use crate::support::polling::eventually;
+use crate::support::polling::{eventually, poll_within};
 use crate::support::process::Process;
 
 /// The members that are killed or cut off once all instances are known. `a` is asked, and `b` and `c` go on.
@@ -33,6 +33,10 @@ const KILLED: [&str; 2] = ["x", "y"];
 /// The table holds while those members are unreachable. On a busy machine, asking everything takes longer than the
 /// default `evict_after`, after which they are down.
 const EVICT_AFTER: Duration = Duration::from_secs(3600);
+
+/// A member that stalls often needs 16 s to notice its isolation, and the stalls do not count. On a busy machine, they
+/// take most of the time.
+const NOTICED_WITHIN: Duration = Duration::from_secs(160);
 
 /// An isolated agent gives these clients no answer, so that they keep what they have.
 const REFUSING_IN_ISOLATION: [Interface; 4] =
@@ -156,8 +160,12 @@ impl Stage {
     }
 
     async fn until_states_are(&self, expected: impl Fn(&str) -> MemberState) {
-        let are_so = async || self.cluster.member("a").members().iter().all(|one| one.state == expected(&one.name));
-        eventually("the members have the expected states", are_so).await;
+        poll_within(NOTICED_WITHIN, async || {
+            let members = self.cluster.member("a").members();
+            let wrong: Vec<_> = members.iter().filter(|one| one.state != expected(&one.name)).collect();
+            if wrong.is_empty() { Ok(()) } else { Err(format!("these members have another state: {wrong:?}")) }
+        })
+        .await;
         // The view has the members a moment before the snapshots of their services.
         let have_followed = async || {
             let services = self.cluster.member("a").services();
@@ -266,7 +274,8 @@ async fn all_agree_at_an_isolated_member() {
     let mut stage = Stage::start().await;
     stage.cluster.partition(["a"]);
     stage.until_states_are(|name| if name == "a" { MemberState::Reachable } else { MemberState::Suspect }).await;
-    eventually("it is isolated", async || stage.cluster.member("a").reader().is_isolated()).await;
+    let reader = stage.cluster.member("a").reader();
+    poll_within(NOTICED_WITHIN, async || reader.is_isolated().then_some(()).ok_or("not isolated".to_owned())).await;
     let library = async |name: &str| stage.interfaces.ports(Interface::Library, name).await;
     // The view has the flag a moment before the snapshots that follow from it.
     eventually("the last instance is kept", async || library("the-only-one-is-killed").await == [1].into()).await;
