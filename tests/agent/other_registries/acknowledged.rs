@@ -88,6 +88,11 @@ async fn an_entry_takes_no_check_with_a_secret_because_its_checks_reach_all_memb
         assert!(status == 400 && text.contains("all members can read") && !text.contains("hidden"), "{status} {text}");
     }
     assert_eq!(add("http://127.0.0.1:1/health", json!({})).await.0, 200);
+
+    a.put("web/1", "10.0.0.1:80", a.grant(60).await).await.unwrap();
+    assert_eq!(add("http://127.0.0.1:1/?token=hidden", json!({})).await.0, 200, "with a lease, a check stays here");
+    let refusal = a.put("web/1", "10.0.0.1:80", 0).await.unwrap_err();
+    assert!(refusal.message().contains("all members can read"), "{refusal}");
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::answers::{FailedSave, Promise};
 use super::entry_health::{ReplacedEntry, check_no_secret};
+use super::standing_in::is_entry;
 use super::undoing::needs_save;
 use super::{AgentSetup, AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX, WriteTicket};
 use crate::checks::{Check, CheckOutcome, Level};
@@ -287,7 +288,8 @@ impl AgentWrites {
         };
         let serial = self.next_serial();
         let mut own = self.own.successor(Arc::new(instance), OwnerKind::Agent, serial);
-        if !request.is_move {
+        // An instance that gives up its lease keeps its checks, and would now publish them.
+        if self.registered(&own.stated().id).is_some_and(|(before, _)| !is_entry(before)) && !request.is_move {
             registration.checks.values().try_for_each(|state| check_no_secret(&own, &state.check, state.origin))?;
         }
         own.health = self.health(&own, &registration);
