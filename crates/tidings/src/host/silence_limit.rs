@@ -1,7 +1,8 @@
 //! Ends a connection whose peer has fallen silent, but not one whose peer only reads slowly.
 //!
 //! Linux's `TCP_USER_TIMEOUT` also counts the time for which the peer's receive window is closed (see `tcp(7)`). So the
-//! option is off while the window is closed and the peer answers the kernel's probes of it.
+//! option is off while the window is closed and the peer answers the kernel's probes of it. These back off to
+//! one in two minutes, so a peer that vanishes after a long stall is given up only within six minutes.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -84,9 +85,11 @@ impl Write for SilenceLimit {
         context: &mut Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        let written = Pin::new(&mut self.stream).poll_write_vectored(context, parts);
+        // A check that is due must see these bytes, or it would be the last one.
         self.plan_check();
         let _ = self.poll_checks(context);
-        Pin::new(&mut self.stream).poll_write_vectored(context, parts)
+        written
     }
 
     fn is_write_vectored(&self) -> bool {
