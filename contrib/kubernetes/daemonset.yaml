@@ -27,6 +27,11 @@ spec:
         - name: data-owner
           image: busybox:1.37
           command: [chown, "65532:65532", /var/lib/tidings]
+          resources:
+            requests:
+              cpu: 20m
+            limits:
+              memory: 32Mi
           securityContext:
             runAsUser: 0
             allowPrivilegeEscalation: false
