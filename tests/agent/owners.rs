@@ -360,8 +360,8 @@ async fn many_instances_of_another_member_get_no_calls_while_their_drains_take_t
     let all = poll(async || Some(a.instances()).filter(|all| all.len() < 40).ok_or("none is gone".to_owned())).await;
     assert!(all.iter().all(|one| one["healthy"] == false), "{all:?}");
     let (code, _, error) = drain.join().expect("the command runs");
-    // On a busy machine, an answer of the owner can take longer than its 5 s. The error then says to try again.
-    if error.contains("b did not answer") {
+    // On a busy machine, some answers of the owner can take longer than their 5 s. The error then says to try again.
+    if error.contains("b did not answer") && !error.contains("changed 0 of") {
         output(&mut tidings_at(&a.http, &["drain", "127.0.0.1:80"]));
         return a.wait_for_instances(0).await;
     }

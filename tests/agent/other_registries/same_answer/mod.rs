@@ -35,7 +35,7 @@ const KILLED: [&str; 2] = ["x", "y"];
 const EVICT_AFTER: Duration = Duration::from_secs(3600);
 
 /// A member that stalls often needs 16 s to notice its isolation, and the stalls do not count. On a busy machine, they
-/// take most of the time.
+/// take nine tenths of the time.
 const NOTICED_WITHIN: Duration = Duration::from_secs(160);
 
 /// An isolated agent gives these clients no answer, so that they keep what they have.
