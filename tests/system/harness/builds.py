@@ -121,3 +121,21 @@ def programs_of(commit: str, *names: str) -> list[Path]:
 def program_of(commit: str) -> Path:
     """The `tidings` of a release."""
     return programs_of(commit, "tidings")[0]
+
+
+def libraries_of(commit: str) -> tuple[Path, Path]:
+    """Builds the packages of a release and its example `languages-service`, once.
+
+    Returns its sources, in which the package for Node.js and the example lie, and the interpreter for Python.
+    """
+    sources = TARGET / "releases" / commit / "sources"
+    built = sources / "interpreter"
+    if not built.exists():
+        with sources_of(commit) as temporary:
+            shutil.copytree(temporary, sources, dirs_exist_ok=True)
+        cargo_build("--locked", "--target-dir", RELEASES_TARGET, "--example=languages-service", cwd=sources)
+        shutil.copy(RELEASES_TARGET / "debug/examples/languages-service", sources)
+        env = os.environ | {"CARGO_TARGET_DIR": str(RELEASES_TARGET)}
+        printed = subprocess.check_output([sources / ".ci/bindings", "--build"], env=env, text=True, timeout=BUILD_S)
+        built.write_text(printed.splitlines()[-1])
+    return sources, Path(built.read_text())

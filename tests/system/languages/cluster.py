@@ -17,28 +17,36 @@ import base64
 import hashlib
 import os
 import selectors
-import sys
 import time
 from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 
 from harness.agents import Process
-from harness.machine import Machine
+from harness.packages import ROOT
 from harness.waiting import until
 
 LANGUAGES = ["rust", "python", "node"]
 TIMEOUT_S = 60
 
 
+def commands_of(rust_service: str, python: str, root: Path = ROOT) -> dict[str, list[str]]:
+    """The command of each language's service, with the sources in `root`."""
+    folder = root / "tests/system/languages"
+    return {
+        "rust": [rust_service],
+        "python": [python, str(folder / "service.py")],
+        "node": ["node", str(folder / "service.mjs")],
+    }
+
+
 class Cluster:
-    def __init__(self, machine: Machine, rust_service: str, python: str = sys.executable) -> None:
-        self.machine = machine
-        here = Path(__file__).parent
-        self.commands = {
-            "rust": [rust_service],
-            "python": [python, str(here / "service.py")],
-            "node": ["node", str(here / "service.mjs")],
-        }
+    """The processes end with `owner`, and have their logs in `folder`."""
+
+    def __init__(self, owner: ExitStack, folder: Path, commands: dict[str, list[str]]) -> None:
+        self.owner = owner
+        self.folder = folder
+        self.commands = commands
         key = os.urandom(32)
         self.key = "tdk1_" + base64.urlsafe_b64encode(key + hashlib.sha256(key).digest()[:4]).decode()
         self.processes: dict[str, Process] = {}
@@ -54,19 +62,23 @@ class Cluster:
         number = len(self.processes) + 1
         name, address = f"{language}-{number}", f"127.0.1.{number}"
         settings = {"NAME": name, "BIND": f"{address}:7900", "JOIN": "127.0.1.1:7900", "KEY": self.key}
+        self.launch(name, language, settings)
+        self.addresses[name] = address
+        return name
+
+    def launch(self, name: str, language: str, settings: dict[str, str]) -> None:
+        """The names of the settings lack their prefix `TIDINGS_`."""
         environment = {f"TIDINGS_{key}": value for key, value in settings.items()}
         # A pipe tells when each report came.
-        reports = self.machine.folder / f"{name}.reports"
+        reports = self.folder / f"{name}.reports"
         os.mkfifo(reports)
         self.selector.register(os.open(reports, os.O_RDONLY | os.O_NONBLOCK), selectors.EVENT_READ, name)
-        log = self.machine.folder / f"{name}.log"
+        log = self.folder / f"{name}.log"
         process = Process(self.commands[language], log, environment, stdout=reports, takes_input=True)
-        self.processes[name] = self.machine.enter_context(process)
-        self.addresses[name] = address
+        self.processes[name] = self.owner.enter_context(process)
         self.unread[name] = b""
         self.until(f"{name} runs", lambda: (name, language) in self.sees or process.poll() is not None)
         assert process.poll() is None, f"{name} has ended"
-        return name
 
     def tell(self, name: str, command: str) -> None:
         self.processes[name].tell(command)

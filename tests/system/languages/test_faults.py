@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 from harness import builds
-from languages.cluster import LANGUAGES, Cluster
+from languages.cluster import LANGUAGES, Cluster, commands_of
 
 pytestmark = pytest.mark.step("languages")
 
@@ -75,7 +75,7 @@ def suffer(fault, language, cluster, callers):
 
 
 def test_three_languages_call_each_other_through_faults(rust_service, python, machine):
-    cluster = Cluster(machine, rust_service, python)
+    cluster = Cluster(machine, machine.folder, commands_of(rust_service, python))
     callers = [cluster.start(language) for language in LANGUAGES]
     for language in LANGUAGES:
         cluster.until_seen(callers, language, 1)

@@ -84,6 +84,7 @@ COMPATIBILITY = [
     Step("kubernetes-api", "imports from a real API server", 15, "openssl dig", runs_alone=True),
     Step("applications", "applications for Java and Go", 240, runs_alone=True),
     Step("mixed-releases", "members of the last release in one cluster with today's", 30),
+    Step("languages-upgrade", "three machines with three languages upgrade under calls, and back", 15, runs_alone=True),
     Step("identities-upgrade", "a cluster of the last release turns identities on"),
     Step("too-old", "a member of 0.1.4 is refused, and the log says why"),
     Step("first-release", "the data of the first release is converted, also under kill -9", 15),
@@ -135,7 +136,7 @@ STEPS = {step.name: step for steps in KINDS.values() for step in steps}
 MEASURING = {*(step.name for step in BENCHMARK), "layers", "planted", "tune-holds", "tune-safe"}
 PACKAGING = {"machines", "packages", "install-from-source", "install"}
 MANY_FRAMEWORKS = {"applications", "conformance", "faults", "rollouts", "runtimes", "stopping", "zookeeper-nacos"}
-OWN_BUILDS = {"determinism", "features", "simulated-services"}
+OWN_BUILDS = {"determinism", "features", "languages-upgrade", "simulated-services"}
 ONLY_FOR_RELEASE = MEASURING | PACKAGING | MANY_FRAMEWORKS | OWN_BUILDS
 
 if __name__ == "__main__":
