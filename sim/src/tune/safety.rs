@@ -33,7 +33,7 @@ const PATIENCE: Span = Span::from_secs(600);
 
 /// The intervals that the test covers with the default timeout, and the timeouts with the default interval.
 const TESTED_INTERVALS_MS: [u64; 9] = [200, 300, 400, 600, 800, 1_000, 1_500, 2_000, 3_000];
-const TESTED_TIMEOUTS_MS: [u64; 4] = [100, 150, 200, 300];
+const TESTED_TIMEOUTS_MS: [u64; 5] = [100, 150, 200, 300, 400];
 /// The user names the pauses, so they can have any length. The test covers each timing at both ends of these ranges.
 const TESTED_MACHINE_PAUSES: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(3);
 const TESTED_PROCESS_PAUSES: RangeInclusive<Duration> = Duration::from_millis(900)..=Duration::from_secs(3);

@@ -101,9 +101,10 @@ impl QuickChecks {
 
     /// Notes that the successor answered a probe after the time `rtt`.
     pub(super) fn note_answer(&mut self, id: NodeId, rtt: Duration, prober: &Prober) {
-        // The smoothed time alone would be too long for minutes after a slow start, because probes are rare.
-        let rtt = prober.links.rtt(id).map_or(rtt, |known| known.smoothed.min(rtt));
-        self.near = prober.settings.is_near(rtt).then_some(id);
+        // Probes are rare, so the smoothed time lags for minutes: after a slow start, and when the link gets slower.
+        let usual = prober.links.rtt(id).map_or(rtt, |known| known.smoothed.min(rtt));
+        let is_in_time = rtt <= prober.settings.quick_timeout();
+        self.near = (is_in_time && prober.settings.is_near(usual)).then_some(id);
         self.open.take_if(|check| check.helpers.is_empty());
     }
 
