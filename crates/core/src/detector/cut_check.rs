@@ -55,13 +55,16 @@ pub(super) struct CutChecks {
 
 impl CutChecks {
     /// Begins to check the link to a suspect that has not answered the probes of `burst`, unless that is under way.
+    /// This replaces a link check, which would take seconds longer.
     pub(super) fn begin(&mut self, now: Time, burst: &ProbeBurst, prober: &Prober) {
         let check = CutCheck {
             unanswered: burst.probes.len(),
             silent_since: burst.began(now),
             ..CutCheck::new(now, burst.peer, prober)
         };
-        self.open.entry(burst.peer.id).or_insert(check);
+        if self.open.get(&burst.peer.id).is_none_or(|open| open.is_link_check) {
+            self.open.insert(burst.peer.id, check);
+        }
     }
 
     /// Begins a link check, unless a check is under way. The member may stand still for `pause`. Only its observer
