@@ -191,8 +191,7 @@ impl<'a> GroundTruth<'a> {
     /// Whether most of the other members cannot reach `host`. The others may then rightly agree that it is unreachable,
     /// even those that still reach it.
     pub(super) fn is_unreachable_for_most(self, host: HostIndex) -> bool {
-        // Shortly after the end of a cut, nodes may still report what they observed during the cut.
-        if self.hosts[host].cut_ended_at.is_some_and(|at| self.now.since(at) < REPORT_DELAY_MAX) {
+        if self.has_cut_just_ended(host) {
             return true;
         }
         if !self.has_cut() {
@@ -200,6 +199,11 @@ impl<'a> GroundTruth<'a> {
         }
         let reach = self.others(host).filter(|other| self.link.is_open_both_ways(*other, host)).count();
         reach * 2 < self.others(host).count()
+    }
+
+    /// Whether a cut between `host` and most others ended so recently that nodes may still report what they observed.
+    pub(super) fn has_cut_just_ended(self, host: HostIndex) -> bool {
+        self.hosts[host].cut_ended_at.is_some_and(|at| self.now.since(at) < REPORT_DELAY_MAX)
     }
 
     /// The other hosts of the same cluster whose nodes run and are not leaving.

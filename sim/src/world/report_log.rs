@@ -315,7 +315,8 @@ impl ReportLog {
             return;
         }
         let is_open = !truth.is_cut_off(subject, observer);
-        let (is_healthy, subject_is_healthy) = (!truth.is_anomalous(observer), !truth.is_anomalous(subject));
+        let is_healthy = !truth.is_anomalous(observer) && !truth.has_cut_just_ended(observer);
+        let subject_is_healthy = !truth.is_anomalous(subject);
         self.log_unreachable(now, observer, about, is_open, is_healthy, subject_is_healthy);
     }
 
