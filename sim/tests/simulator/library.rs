@@ -1,7 +1,7 @@
 //! Runs a few scenarios of the library with one seed each, on every push. `tidings-sim run all` runs the whole library.
 
 use tidings_sim::run::{RunOptions, run};
-use tidings_sim::scenario::library;
+use tidings_sim::scenario::{Scenario, library};
 use tidings_sim::sweep;
 
 /// The seed that every push tries.
@@ -16,6 +16,13 @@ fn must_hold(name: &str) {
     assert!(outcome.is_pass() || is_known, "{:#?}\n{:#?}", outcome.failures, outcome.figures);
 }
 
+#[track_caller]
+fn must_hold_with(scenario: &Scenario, seeds: impl IntoIterator<Item = u64>) {
+    let failed: Vec<_> =
+        seeds.into_iter().filter(|seed| !run(scenario, *seed, RunOptions::default()).is_pass()).collect();
+    assert_eq!(failed, [0; 0]);
+}
+
 #[test]
 fn a_crash_is_noticed_by_all() {
     must_hold("single-crash");
@@ -24,18 +31,40 @@ fn a_crash_is_noticed_by_all() {
 /// In some seeds, a member begins its roll call late, and the others report most of the lost ones meanwhile.
 #[test]
 fn the_small_side_of_a_cut_avoids_the_lost_members_in_each_of_50_seeds() {
-    let scenario = library::scenario("small-side").unwrap();
-    let failed: Vec<_> = (1..=50).filter(|seed| !run(&scenario, *seed, RunOptions::default()).is_pass()).collect();
-    assert_eq!(failed, [0; 0]);
+    must_hold_with(&library::scenario("small-side").unwrap(), 1..=50);
 }
 
 /// In some seeds, the late member observes a lost one. In the last, the founder has just been alone.
 #[test]
 fn a_member_that_learns_of_a_partition_late_declares_none_down() {
-    let scenario = library::scenario("late-reports").unwrap();
-    let seeds = (900_100..900_130).chain([910_187]);
-    let failed: Vec<_> = seeds.filter(|seed| !run(&scenario, *seed, RunOptions::default()).is_pass()).collect();
-    assert_eq!(failed, [0; 0]);
+    must_hold_with(&library::scenario("late-reports").unwrap(), (900_100..900_130).chain([910_187]));
+}
+
+/// In these seeds, foca finds the cut first, so a link check is under way when the observer's probes fail.
+#[test]
+fn a_link_check_does_not_delay_the_cut_check_of_a_suspect() {
+    must_hold_with(&library::scenario("one-link-cut-one-way").unwrap(), [930_011, 930_016, 930_042, 930_049]);
+}
+
+/// The new round trip lies between the quick timeout and the usual one, so it does not count as a latency spike.
+#[test]
+fn a_quick_check_does_not_report_a_slow_member_again() {
+    let text = library::text("latency-step-of-one").unwrap();
+    must_hold_with(&Scenario::parse(&text.replace("150ms", "32ms"), "a small step").unwrap(), [7, 16, 22]);
+    let point = [("probe_timeout".into(), "400ms".into())];
+    must_hold_with(&sweep::at_point(text, "a long timeout", &point).unwrap(), [900_004]);
+}
+
+/// In this seed, a deaf member tells its program of four reports a millisecond after the cut has ended.
+#[test]
+fn a_member_that_was_deaf_a_moment_ago_is_no_healthy_reporter() {
+    must_hold_with(&library::scenario("deaf-pair").unwrap(), [930_002]);
+}
+
+#[test]
+fn with_plain_foca_a_member_that_was_isolated_misleads_the_others() {
+    let outcome = run(&library::scenario("isolated-and-returned-foca").unwrap(), SEED, RunOptions::default());
+    assert!(outcome.figures["false_downs_at_healthy"] > 0.0);
 }
 
 #[test]
