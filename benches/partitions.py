@@ -2,7 +2,8 @@
 """Compares partitions of nine real members, each in a network namespace, with the same ones in the simulator.
 
 Each real member has a caller, which sends UDP calls in turn to the others that its member reports as reachable. It
-needs root, ip and nft. The exit code is 1 if a median differs by more than 30 %, and for times also by over 100 ms.
+needs root, ip and nft. The exit code is 1 if a median differs by more than 30 %, and for times also by over 100 ms,
+and by more than chance explains.
 """
 
 import argparse
@@ -170,11 +171,22 @@ def written(name: str, value: float) -> str:
     return f"{value:.0f} ms" if name.endswith("_ms") else f"{value * 100:.1f} %"
 
 
+def is_likely_median(median: float, runs: int, ascending: list[float]) -> bool:
+    """Whether the median lies within the range that 95 % of the medians of so many runs of these values have.
+
+    With an interval of 2 s, two sides heal either within a second or after three, so few runs can have either median.
+    """
+    outside = int(len(ascending) * max(0, 0.5 - 0.98 / math.sqrt(runs)))
+    return ascending[outside] <= median <= ascending[-1 - outside]
+
+
 def cell(name: str, real_runs: list[Figures], simulated_runs: list[Figures]) -> str:
     real = statistics.median(run[name] for run in real_runs)
-    simulated = statistics.median(run[name] for run in simulated_runs)
+    values = sorted(run[name] for run in simulated_runs)
+    simulated = statistics.median(values)
     allowed = max(real * DIFFERENCE_SHARE_MAX, DIFFERENCE_MS_MAX if name.endswith("_ms") else 0)
-    agrees = math.isfinite(real) and abs(real - simulated) <= allowed
+    is_chance = is_likely_median(real, len(real_runs), values)
+    agrees = math.isfinite(real) and (abs(real - simulated) <= allowed or is_chance)
     return f"{written(name, real)} / {written(name, simulated)}{'' if agrees else ' (differs)'}"
 
 
