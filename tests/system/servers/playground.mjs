@@ -57,6 +57,7 @@ async function otherSettings(page) {
   await enter('Length of a pause', '700ms');
   await cell(1, 3).filter({ hasText: /^[1-9]/ }).waitFor();
   await measure();
+  // Only a timeout above the pause is certain to outlast a member's first pause, which it has not measured yet.
   await enter('Timeout', '900ms');
   await cell(1, 1).filter({ hasText: '450ms, 900ms' }).waitFor();
   await cell(1, 2).filter({ hasText: /^[1-9]\d+700ms/ }).waitFor();
