@@ -19,6 +19,9 @@ jobs:
         kind: [behaviour, build, simulation]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
+    env:
+      # Each night, the simulations get new seeds. A repeated run of the workflow keeps its number, and so its seeds.
+      FIRST_SEED: ${{ github.run_number }}00000
     steps:
       - uses: actions/checkout@v4
         with:
@@ -36,7 +39,8 @@ jobs:
       # The tests need root, namespaces and Debian's packages. Some mount overlays, which needs a volume for /tmp.
       - name: Run the tests in Debian
         run: |
-          docker run --rm --privileged --volume "$PWD:/tidings" --volume /tmp --workdir /tidings \
+          echo "to repeat this run: FIRST_SEED=$FIRST_SEED .ci/full --release ${{ matrix.kind }}"
+          docker run --rm --privileged --volume "$PWD:/tidings" --volume /tmp --workdir /tidings --env FIRST_SEED \
             --volume "$MAMBA_ROOT_PREFIX:$MAMBA_ROOT_PREFIX" --env LANGUAGES="$MAMBA_ROOT_PREFIX/envs/languages" \
             --volume "$(dirname "$(command -v node)")/..:/node:ro" "rust:$RUSTUP_TOOLCHAIN-bookworm" bash -euc '
               PATH="/node/bin:$LANGUAGES/bin:$PATH"

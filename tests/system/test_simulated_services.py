@@ -40,7 +40,8 @@ def passed(ended):
 
 @pytest.mark.parametrize("subject", HISTORIES)
 def test_a_history_holds_for_500_seeds(subject):
-    passed(history(HISTORIES[subject], "0..500"))
+    first = int(os.environ.get("FIRST_SEED", "0"))
+    passed(history(HISTORIES[subject], f"{first}..{first + 500}"))
 
 
 def test_200_seeds_repeat_their_histories_in_one_process_and_in_another():

@@ -1,4 +1,4 @@
-"""The simulations that take too long for `.ci/run`."""
+"""The simulations that take too long for `.ci/run`. They begin with the seed in the variable FIRST_SEED, or with 1."""
 
 import os
 import re
@@ -10,6 +10,8 @@ from harness.agents import KEPT_LOGS
 from harness.commands import run
 
 step = pytest.mark.step
+
+FIRST_SEED = os.environ.get("FIRST_SEED", "1")
 
 
 @pytest.mark.parametrize(
@@ -26,23 +28,25 @@ step = pytest.mark.step
     ],
 )
 def test_all_seeds_hold(line, simulator):
-    run(simulator, *line.split())
+    run(simulator, *line.split(), "--seed" if line.startswith("run ") else "--from", FIRST_SEED)
 
 
 @pytest.mark.parametrize(
     "options",
     [
         pytest.param("--only overlapping --seeds 10000", marks=step("convergence")),
+        pytest.param("--only independent --seeds 500", marks=step("convergence")),
         pytest.param("--identities --seeds 500", marks=step("identities-fuzz")),
     ],
 )
 def test_random_trials_hold(options, simulator):
-    run(simulator, "fuzz", *options.split(), "--dir", os.environ[KEPT_LOGS])
+    run(simulator, "fuzz", *options.split(), "--from", FIRST_SEED, "--dir", os.environ[KEPT_LOGS])
 
 
 @step("largest-scenarios")
-def test_the_largest_scenarios_hold(simulator):
-    run(".ci/scenarios", simulator, "--largest")
+@pytest.mark.parametrize("options", ["--largest", "--seeds 3"])
+def test_the_scenarios_hold(options, simulator):
+    run(".ci/scenarios", simulator, *options.split(), "--seed", FIRST_SEED)
 
 
 @step("planted")
