@@ -64,7 +64,9 @@ fn each_kind_of_long_pause_gets_its_setting_which_holds_with_other_seeds() {
 #[test]
 fn the_ejections_of_a_new_cluster_are_a_count_and_a_rate_that_was_not_seen_is_not_shown() {
     let dir = tempfile::tempdir().expect("a directory");
-    let (code, text) = sim(dir.path(), "tune --nodes 20 --pauses 700ms/30s --seeds 1 --candidates 1 --out a.json");
+    // The test needs a seed without a late ejection. Some have one, because a member has measured too short a stall.
+    let line = "tune --nodes 20 --pauses 700ms/30s --seeds 1 --from 101 --candidates 1 --out a.json";
+    let (code, text) = sim(dir.path(), line);
     assert!(code == 0 && text.contains("\nKeep ") && !text.contains("all wishes are met"), "{text}");
     assert!(text.contains("(not shown, wish: 1/month)") && text.contains("of a new cluster"), "{text}");
     let result = json(&dir.path().join("a.json"));
