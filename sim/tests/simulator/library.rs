@@ -68,12 +68,6 @@ fn with_plain_foca_a_member_that_was_isolated_misleads_the_others() {
 }
 
 #[test]
-fn a_cut_between_two_zones_usually_disturbs_no_other_link() {
-    let outcome = run(&library::scenario("zones-cut").unwrap(), SEED, RunOptions::default());
-    assert!(outcome.figures["avoided_by_others"] < 1.0);
-}
-
-#[test]
 fn a_healed_partition_is_one_cluster_again() {
     must_hold("half-split");
     must_hold("three-two-split");

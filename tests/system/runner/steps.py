@@ -96,10 +96,10 @@ COMPATIBILITY = [
 ]
 
 SIMULATION = [
-    Step("convergence", "all views converge in 10,000 trials with overlapping faults", 30),
+    Step("convergence", "all views converge in 10,500 random trials", 30),
     Step("identities-fuzz", "500 random trials with identities", 90),
     Step("determinism", "equal seeds give equal runs in both profiles", 15),
-    Step("largest-scenarios", "the scenarios that .ci/run leaves out", 60),
+    Step("largest-scenarios", "the largest scenarios, and three seeds of each other one", 60),
     Step("simulated-pauses", "200 members tell pauses from silent hosts", 60),
     Step("hostile", "liars with a certificate do no harm in 200 seeds", 60),
     Step("rule-faults", "the rules reach all members in 1,000 seeds", 60),
