@@ -11,7 +11,7 @@ from time import monotonic
 sys.path.append(str(Path(__file__).parents[2] / "tests/system"))
 
 from harness.machine import Machine
-from languages.cluster import LANGUAGES, Cluster
+from languages.cluster import LANGUAGES, Cluster, commands_of
 
 KILLS = 15
 # A new member has its connections to its neighbours by then.
@@ -20,7 +20,7 @@ SETTLED_AFTER_S = 3
 
 def main() -> None:
     with Machine(sys.argv[1]) as machine:
-        cluster = Cluster(machine, sys.argv[1])
+        cluster = Cluster(machine, machine.folder, commands_of(sys.argv[1], sys.executable))
         callers = [cluster.start(language) for language in LANGUAGES]
         times: dict[str, list[float]] = {caller: [] for caller in callers}
         for _ in range(KILLS):
