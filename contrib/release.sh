@@ -5,8 +5,8 @@
 #
 #   contrib/release.sh
 #
-# Needs Debian or Ubuntu with Rust 1.100, gcc, git, jq, python3, umoci and xz, and a checkout without changes. Takes 15
-# to 25 minutes on two cores.
+# Needs Debian or Ubuntu with Rust 1.100, gcc, git, jq, python3, umoci and xz, and a checkout without changes. Takes 20
+# to 40 minutes on two cores.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
