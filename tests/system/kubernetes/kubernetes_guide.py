@@ -113,7 +113,8 @@ class Reader:
     def upgrades(self) -> None:
         upgrade = self.block("Kubernetes", guide="upgrade")
         # The manifest has the new image already, so the commands would change nothing.
-        self.run(re.sub(r"=tidings:\S+", "=tidings:earlier", upgrade))
+        self.run("kubectl set image daemonset/tidings tidings=tidings:earlier")
+        self.run("kubectl rollout status daemonset/tidings")
         earlier = set(self.nodes.pods)
         self.run(upgrade)
         assert len(earlier - set(self.nodes.pods)) == len(self.nodes.hosts), "not all agents were replaced"
