@@ -46,6 +46,18 @@ fn a_link_check_does_not_delay_the_cut_check_of_a_suspect() {
     must_hold_with(&library::scenario("one-link-cut-one-way").unwrap(), [930_011, 930_016, 930_042, 930_049]);
 }
 
+/// In this seed, twelve helpers that are drawn without regard to zones all miss the one that reaches both sides.
+#[test]
+fn a_third_zone_has_a_helper_when_two_have_lost_each_other() {
+    must_hold_with(&library::scenario("zones-cut").unwrap(), [950_017]);
+}
+
+/// In this seed, the machine that falls silent has just paused twice, and answered no probe in between.
+#[test]
+fn two_pauses_do_not_delay_the_report_of_a_crash() {
+    must_hold_with(&library::scenario("pause-allowed").unwrap(), [950_004]);
+}
+
 /// The new round trip lies between the quick timeout and the usual one, so it does not count as a latency spike.
 #[test]
 fn a_quick_check_does_not_report_a_slow_member_again() {

@@ -5,8 +5,8 @@ use rand::rngs::Xoshiro256PlusPlus;
 use super::help_request::HelpRequest;
 use super::probe_rotation::ProbeRotation;
 use crate::membership::NodeId;
-use crate::membership::roster::Roster;
-use crate::sorted_map::SortedMap;
+use crate::membership::roster::{Roster, RosterEntry};
+use crate::sorted_map::{SortedMap, SortedSet};
 
 /// Limit on the helpers that are asked about one suspect.
 const HELPERS_MAX: usize = 12;
@@ -23,25 +23,27 @@ pub(super) struct HelperSearch<'s> {
 }
 
 impl HelperSearch<'_> {
-    /// Returns up to `count` further helpers.
+    /// Returns up to `count` further helpers. Those of zones that have no helper yet come first: if two zones have lost
+    /// each other, only a third one reaches the suspect.
     pub(super) fn find(&self, count: usize, rng: &mut Xoshiro256PlusPlus) -> Vec<NodeId> {
         let reachable = self.roster.reachable_len();
-        let mut found = Vec::new();
         let room = HELPERS_MAX.saturating_sub(self.asked.len());
         // Each helper is drawn by itself. In fixed strides, all of them can miss one side of a cut again and again.
-        for index in rand::seq::index::sample(rng, reachable, reachable.min(4 * HELPERS_MAX)) {
-            if found.len() >= count.min(room) {
-                break;
-            }
-            let Some(other) = self.roster.nth_reachable(index) else { break };
-            if self.may_help(other) && !self.asked.contains_key(&other) && !found.contains(&other) {
-                found.push(other);
-            }
-        }
-        found
+        let drawn = rand::seq::index::sample(rng, reachable, reachable.min(4 * HELPERS_MAX));
+        let mut zones: SortedSet<&str> = self.asked.keys().map(|other| self.zone_of(*other)).collect();
+        let (of_new_zones, others): (Vec<_>, Vec<_>) = drawn
+            .into_iter()
+            .filter_map(|index| self.roster.nth_reachable(index))
+            .filter(|other| self.may_help(*other))
+            .partition(|other| zones.insert(self.zone_of(*other)));
+        of_new_zones.into_iter().chain(others).take(count.min(room)).collect()
+    }
+
+    fn zone_of(&self, id: NodeId) -> &str {
+        self.roster.get(id).map_or("", RosterEntry::zone)
     }
 
     fn may_help(&self, other: NodeId) -> bool {
-        other != self.suspect && !self.suspects.contains(other)
+        other != self.suspect && !self.suspects.contains(other) && !self.asked.contains_key(&other)
     }
 }

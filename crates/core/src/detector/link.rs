@@ -122,7 +122,7 @@ impl Links {
 
     /// Notes the round-trip time of a probe, unless it says nothing about the link.
     pub(super) fn note_rtt(&mut self, now: Time, from: NodeId, sample: Duration, is_late: bool) {
-        if sample > TIMEOUT_MAX || !self.late_answers.is_meaningful(now, from, is_late) {
+        if sample > TIMEOUT_MAX || !self.late_answers.is_meaningful(now, from, sample, is_late) {
             return;
         }
         match self.rtts.get_mut(&from) {
@@ -174,29 +174,39 @@ pub(super) const LATE_ANSWERS_APART: Duration = Duration::from_millis(100);
 /// probed seldom, and two separate stalls of a member must not make its link look slow.
 const LATE_ANSWER_KEPT: Duration = Duration::from_secs(10);
 
-/// The members whose latest answers came later than expected, each with the time of its first late answer. A single
-/// moment with late answers means that the member stalled, which says nothing about its link. If its next answers are
-/// late as well, the link has become slower.
+/// The first of a member's late answers.
+#[derive(Clone, Copy, Debug)]
+struct LateAnswer {
+    at: Time,
+    rtt: Duration,
+    /// Whether the answer to a much later probe came together with it. On a slow link, both would take equally long.
+    is_pause: bool,
+}
+
+/// The members whose latest answers came later than expected. A single moment with late answers means that the member
+/// stalled, which says nothing about its link. If its next answers are late as well, the link has become slower.
 #[derive(Default, Debug)]
-pub(super) struct LateAnswers(SortedMap<NodeId, Time>);
+pub(super) struct LateAnswers(SortedMap<NodeId, LateAnswer>);
 
 impl LateAnswers {
     /// Whether an answer says something about the speed of the link.
-    pub(super) fn is_meaningful(&mut self, now: Time, from: NodeId, is_late: bool) -> bool {
-        let is_same_moment = self.0.get(&from).is_some_and(|first| now.since(*first) < LATE_ANSWERS_APART);
-        if is_same_moment {
+    pub(super) fn is_meaningful(&mut self, now: Time, from: NodeId, rtt: Duration, is_late: bool) -> bool {
+        match self.0.get_mut(&from) {
             // The member has just stalled and now answers all waiting probes. Even an answer that is in time was
             // delayed by the stall.
-            false
-        } else if is_late {
-            let first = self.0.entry(from).or_insert(now);
-            if now.since(*first) > LATE_ANSWER_KEPT {
-                *first = now;
+            Some(first) if now.since(first.at) < LATE_ANSWERS_APART => {
+                first.is_pause |= first.rtt.abs_diff(rtt) >= LATE_ANSWERS_APART;
+                false
             }
-            now.since(*first) >= LATE_ANSWERS_APART
-        } else {
-            self.0.remove(&from);
-            true
+            _ if !is_late => {
+                self.0.remove(&from);
+                true
+            }
+            Some(first) if !first.is_pause && now.since(first.at) <= LATE_ANSWER_KEPT => true,
+            _ => {
+                self.0.insert(from, LateAnswer { at: now, rtt, is_pause: false });
+                false
+            }
         }
     }
 
@@ -248,6 +258,9 @@ impl AnswerRatio {
 mod tests {
     use super::*;
 
+    const FAST: Duration = Duration::from_millis(1);
+    const SLOW: Duration = Duration::from_millis(600);
+
     #[test]
     fn a_steady_link_waits_no_longer_than_the_least_and_a_slow_one_long_enough() {
         let least = Duration::from_millis(80);
@@ -264,14 +277,27 @@ mod tests {
     fn only_repeated_late_answers_show_that_a_link_is_slow() {
         let (mut late, from) = (LateAnswers::default(), NodeId(1));
         let at = |millis| Time::ZERO + Duration::from_millis(millis);
-        assert!(late.is_meaningful(at(0), from, false));
-        assert!(!late.is_meaningful(at(5_000), from, true), "it stalled");
-        assert!(!late.is_meaningful(at(5_050), from, true), "and answers all waiting probes");
-        assert!(!late.is_meaningful(at(5_060), from, false), "also those that had not waited for long");
-        assert!(late.is_meaningful(at(5_200), from, false));
-        assert!(!late.is_meaningful(at(9_000), from, true));
-        assert!(late.is_meaningful(at(9_600), from, true), "the link has become slower");
-        assert!(!late.is_meaningful(at(69_600), from, true), "it stalled again");
+        assert!(late.is_meaningful(at(0), from, FAST, false));
+        assert!(!late.is_meaningful(at(5_000), from, SLOW, true), "it stalled");
+        assert!(!late.is_meaningful(at(5_050), from, SLOW, true), "and answers all waiting probes");
+        assert!(!late.is_meaningful(at(5_060), from, FAST, false), "also those that had not waited for long");
+        assert!(late.is_meaningful(at(5_200), from, FAST, false));
+        assert!(!late.is_meaningful(at(9_000), from, SLOW, true));
+        assert!(late.is_meaningful(at(9_600), from, SLOW, true), "the link has become slower");
+        assert!(!late.is_meaningful(at(69_600), from, SLOW, true), "it stalled again");
+    }
+
+    #[test]
+    fn pauses_in_a_row_are_no_slow_link_but_one_that_follows_them_is() {
+        let (mut late, from) = (LateAnswers::default(), NodeId(1));
+        let at = |millis| Time::ZERO + Duration::from_millis(millis);
+        for resumed in [5_000, 9_000] {
+            assert!(!late.is_meaningful(at(resumed), from, SLOW, true));
+            assert!(!late.is_meaningful(at(resumed + 1), from, SLOW / 4, true));
+        }
+        assert!(!late.is_meaningful(at(10_000), from, SLOW, true));
+        assert!(!late.is_meaningful(at(10_080), from, SLOW, true));
+        assert!(late.is_meaningful(at(10_160), from, SLOW, true));
     }
 
     #[test]

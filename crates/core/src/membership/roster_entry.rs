@@ -134,6 +134,11 @@ impl RosterEntry {
         self.reported.as_ref().map(|reported| &*reported.record)
     }
 
+    /// The zone in the member's own record; empty if it has none.
+    pub(crate) fn zone(&self) -> &str {
+        self.reported_record().map_or("", |record| &record.zone)
+    }
+
     /// Whether the own record of the member's present start has arrived.
     pub(crate) fn has_record(&self) -> bool {
         self.record_of_start().is_some()

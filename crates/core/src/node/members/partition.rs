@@ -160,7 +160,7 @@ fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &O
     let mut present = Vec::new();
     for entry in roster.present().filter(|entry| !entry.has_ended()) {
         present.push(entry.peer.id);
-        let all = zones.entry(zone_of(entry)).or_insert_with(|| Some(Vec::new()));
+        let all = zones.entry(entry.zone()).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
             let one = (overdue.lost_for(now, entry), entry.peer.id);
             lost.push(one);
@@ -210,19 +210,15 @@ fn may_be_partition(roster: &Roster, own_zone: &str) -> bool {
 
 /// Whether another zone has unreachable members, and none that runs and can be reached.
 fn is_any_zone_unreachable(roster: &Roster, own_zone: &str) -> bool {
-    let mut zones: SortedSet<_> = roster.unreachable().map(zone_of).collect();
+    let mut zones: SortedSet<_> = roster.unreachable().map(RosterEntry::zone).collect();
     zones.remove("");
     zones.remove(own_zone);
     let mut others = roster.present().filter(|entry| entry.state != MemberState::Unreachable && !entry.has_ended());
     while !zones.is_empty() {
         let Some(entry) = others.next() else { return true };
-        zones.remove(zone_of(entry));
+        zones.remove(entry.zone());
     }
     false
-}
-
-fn zone_of(entry: &RosterEntry) -> &str {
-    entry.reported_record().map_or("", |record| &record.zone)
 }
 
 /// The members on each side of the partition, as this member sees them.
