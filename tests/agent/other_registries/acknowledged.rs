@@ -79,13 +79,13 @@ async fn an_entry_takes_no_check_with_a_secret_because_its_checks_reach_all_memb
         let check = json!({ "Name": "c", "ServiceID": "web/1", "HTTP": url, "Header": header, "Interval": "1h" });
         a.call("PUT", "/v1/agent/check/register", check).await
     };
-    for (url, header) in [
-        ("http://127.0.0.1:1/", json!({ "Authorization": ["Bearer hidden"] })),
-        ("http://127.0.0.1:1/?token=hidden", json!({})),
-        ("http://me:hidden@127.0.0.1:1/", json!({})),
+    for (url, header, part) in [
+        ("http://127.0.0.1:1/", json!({ "Authorization": ["Bearer hidden"] }), "has headers"),
+        ("http://127.0.0.1:1/?token=hidden", json!({}), "a query"),
+        ("http://me:hidden@127.0.0.1:1/", json!({}), "a user"),
     ] {
         let (status, text) = add(url, header).await;
-        assert!(status == 400 && text.contains("all members can read") && !text.contains("hidden"), "{status} {text}");
+        assert!(status == 400 && text.contains(part) && !text.contains("hidden"), "{status} {text}");
     }
     assert_eq!(add("http://127.0.0.1:1/health", json!({})).await.0, 200);
 

@@ -120,7 +120,7 @@ pub struct QueryRequestJson {
     /// Only members with all these tags. An empty map is no condition.
     #[serde(default)]
     pub tags: std::collections::BTreeMap<String, String>,
-    /// Only members with one of these names.
+    /// Only members with one of these names; an empty list is refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1))]
     pub members: Option<Vec<String>>,

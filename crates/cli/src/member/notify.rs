@@ -9,6 +9,7 @@ use std::time::Duration;
 use sd_notify::NotifyState;
 use tidings::registry::Registry;
 use tidings_agent_runtime::services::LocalServices;
+use tidings_commands::output::table::count;
 use tidings_core::membership::MemberState;
 use tidings_core::view::Status;
 use tokio::task::JoinHandle;
@@ -137,8 +138,8 @@ fn is_alive(registry: &Registry, lives: ProcessLifetime) -> bool {
 fn status(registry: &Registry) -> String {
     let members = registry.members();
     let reachable = members.iter().filter(|member| member.state == MemberState::Reachable).count();
-    let s = if reachable == 1 { "" } else { "s" };
-    format!("{reachable} member{s} reachable of {}, {} services", members.len(), registry.services().len())
+    let services = count(registry.services().len(), "service");
+    format!("{} reachable of {}, {services}", count(reachable, "member"), members.len())
 }
 
 #[cfg(test)]

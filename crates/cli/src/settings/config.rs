@@ -306,7 +306,7 @@ fn show(merged: &MergedArguments, has_origin: bool) -> Result<String, CliFailure
 fn line(setting: &Arg, merged: &MergedArguments, matches: &ArgMatches) -> String {
     let key = key(setting);
     let shown = |(text, service): (String, &ServiceDefinition)| {
-        let has_secret = service.checks.iter().any(|check| check.kind.may_hold_secret());
+        let has_secret = service.checks.iter().any(|check| check.kind.secret_part().is_some());
         if has_secret { without_secrets(&key, &text) } else { text }
     };
     let values = if key == "service" { services(merged).map(shown).collect() } else { texts(setting, merged, matches) };

@@ -255,9 +255,9 @@ impl TopScreen {
         .areas(frame.area());
         frame.render_widget(Text::from(heading), head);
         let (list, [of_members, of_services, of_instances]) = (self.list, &mut self.places);
-        member_rows.draw(frame, members, "members", MEMBERS, (of_members, list == 0));
-        service_rows.draw(frame, services, "services", SERVICES, (of_services, list == 1));
-        instance_rows.draw(frame, instances, "instances", INSTANCES, (of_instances, list == 2));
+        member_rows.draw(frame, members, "member", MEMBERS, (of_members, list == 0));
+        service_rows.draw(frame, services, "service", SERVICES, (of_services, list == 1));
+        instance_rows.draw(frame, instances, "instance", INSTANCES, (of_instances, list == 2));
         frame.render_widget(self.footline(), foot);
     }
 
@@ -323,7 +323,7 @@ impl<'a, R> SelectedRows<'a, R> {
         &self,
         frame: &mut Frame<'_>,
         area: Rect,
-        title: &str,
+        noun: &str,
         columns: &[Column<R>],
         (place, is_here): (&mut TableState, bool),
     ) {
@@ -335,17 +335,14 @@ impl<'a, R> SelectedRows<'a, R> {
         let first = first.max((row + 1).saturating_sub(height)).min(row);
         *place = TableState::new().with_offset(first).with_selected(selected);
         let visible = &self.rows[first..self.rows.len().min(first + height)];
-        let table = list_table(format!(" {} {title} ", self.count()), visible, columns, is_here, width);
+        let table = list_table(self.title(noun), visible, columns, is_here, width);
         let mut in_visible = TableState::new().with_selected(selected.map(|row| row - first));
         frame.render_stateful_widget(table, area, &mut in_visible);
     }
 
-    fn count(&self) -> String {
-        if self.rows.len() == self.total {
-            self.total.to_string()
-        } else {
-            format!("{} of {}", self.rows.len(), self.total)
-        }
+    fn title(&self, noun: &str) -> String {
+        let all = table::count(self.total, noun);
+        if self.rows.len() == self.total { format!(" {all} ") } else { format!(" {} of {all} ", self.rows.len()) }
     }
 }
 
@@ -453,10 +450,9 @@ mod tests {
     fn a_slash_starts_a_filter_for_all_lists_and_escape_clears_it() {
         let mut board = board();
         let text = after(&mut board, "/WEq".chars().map(KeyCode::Char));
-        assert!(text.contains("filter: WEq_") && text.contains(" 0 of 1 services "), "{text}");
+        assert!(text.contains("filter: WEq_") && text.contains(" 0 of 1 service "), "{text}");
         let text = after(&mut board, [KeyCode::Backspace, KeyCode::Enter, KeyCode::Char('p')]);
-        for part in ["filter: WE  paused", " 0 of 2 members ", " 1 services ", " 1 instances ", "1 of 2 members reach"]
-        {
+        for part in ["filter: WE  paused", " 0 of 2 members ", " 1 service ", " 1 instance ", "1 of 2 members reach"] {
             assert!(text.contains(part), "{part}:\n{text}");
         }
         let text = after(&mut board, [KeyCode::Esc]);
@@ -467,7 +463,7 @@ mod tests {
     #[test]
     fn a_zone_selects_the_instances_of_its_members() {
         let text = after(&mut board(), "/us".chars().map(KeyCode::Char));
-        assert!(text.contains(" 1 of 2 members ─") && !text.contains("0 of 1 instances"), "{text}");
+        assert!(text.contains(" 1 of 2 members ─") && !text.contains("0 of 1 instance "), "{text}");
     }
 
     #[test]

@@ -364,7 +364,8 @@ async fn request_drain(args: &DrainArgs, api: &AgentClient, screen: &Screen<'_>)
     let drained: Answer<DrainedJson> = api.send(Method::POST, "/v2/drain", Some(&wish), patience).await?;
     let silent = joined(drained.unconfirmed.iter().map(|one| format!("{} ({})", one.member, one.reason)), ", ");
     let silent = if silent.is_empty() { silent } else { format!("; not confirmed by {silent}") };
-    let line = format!("drained within {} ms: {} members confirmed{silent}", drained.took_ms, drained.confirmed);
+    let confirmed = table::count(drained.confirmed, "member");
+    let line = format!("drained within {} ms: {confirmed} confirmed{silent}", drained.took_ms);
     let left = format!("{} calls and {} tasks", drained.calls_left, drained.tasks_left);
     show_result(&drained, &line, screen).await?;
     if drained.clean {

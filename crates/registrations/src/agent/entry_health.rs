@@ -26,8 +26,11 @@ pub(super) struct ReplacedEntry {
 
 /// The checks that clients give to an entry travel to all members, so that a stand-in can run them.
 pub(super) fn check_no_secret(own: &OwnInstance, check: &Check, origin: Origin) -> Result<(), CheckError> {
-    if origin == Origin::Client && check.kind.may_hold_secret() && is_entry(own) {
-        return Err(CheckError::SecretOfEntry { id: check.id.chars().take(64).collect() });
+    if let Some(part) = check.kind.secret_part()
+        && origin == Origin::Client
+        && is_entry(own)
+    {
+        return Err(CheckError::SecretOfEntry { id: check.id.chars().take(64).collect(), part });
     }
     Ok(())
 }

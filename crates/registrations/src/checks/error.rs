@@ -76,12 +76,14 @@ pub enum CheckError {
     },
     /// A check that may hold a secret is meant for an entry.
     #[error(
-        "the check {id:?} has a password, a query, headers, a body or a payload, but all members can read the checks \
-         of a shared instance without a lease; leave these out, or register it at the agent of its machine"
+        "the check {id:?} has {part}, which may hold a secret, but all members can read the checks of a shared \
+         instance without a lease; leave that out, or register it at the agent of its machine"
     )]
     SecretOfEntry {
         /// The id of the check.
         id: String,
+        /// The part of the check that may hold one.
+        part: &'static str,
     },
 }
 

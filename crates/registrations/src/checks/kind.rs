@@ -84,12 +84,14 @@ impl CheckKind {
         !matches!(self, Self::Command(_) | Self::Function(_))
     }
 
-    /// Whether the request has credentials, a query, headers or a body.
-    pub fn may_hold_secret(&self) -> bool {
+    /// Names the first part of the request that may hold a secret.
+    pub fn secret_part(&self) -> Option<&'static str> {
         match self {
-            Self::Http(http) => http.shown_url() != http.url || !http.headers.is_empty() || !http.body.is_empty(),
-            Self::Udp(udp) => !udp.payload.is_empty(),
-            _ => false,
+            Self::Http(http) if http.shown_url() != http.url => Some("a URL with a user or a query"),
+            Self::Http(http) if !http.headers.is_empty() => Some("headers"),
+            Self::Http(http) if !http.body.is_empty() => Some("a body"),
+            Self::Udp(udp) if !udp.payload.is_empty() => Some("a payload"),
+            _ => None,
         }
     }
 

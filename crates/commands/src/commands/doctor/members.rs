@@ -37,7 +37,10 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
         let (result, next) = match state {
             "restarting" => (Grade::Warn, format!("wait until {first} is back before you restart another agent")),
             "suspect" if report.has_cut_link => (Grade::Warn, advice_on_cut_link(first)),
-            "suspect" => (Grade::Warn, format!("tidings explain {first}: others may still reach it")),
+            "suspect" => (
+                Grade::Warn,
+                format!("this agent reaches no other member, so the fault may be here; tidings explain {first}"),
+            ),
             "down" => (Grade::Wrong, format!("start it again; if it is gone for good, tidings forget {first}")),
             _ => (Grade::Wrong, format!("tidings explain {first}; if it is gone for good, tidings forget {first}")),
         };
@@ -160,7 +163,11 @@ pub(super) fn about_settings(report: &mut DoctorReport, told: &BTreeMap<String, 
         }
     }
     if is_uniform {
-        report.ok("settings", format!("{} members have the same protocol settings", told.len() - unknown.len()));
+        let found = match told.len() - unknown.len() {
+            1 => "there are no protocol settings of another member to compare".to_owned(),
+            known => format!("{known} members have the same protocol settings"),
+        };
+        report.ok("settings", found);
     }
 }
 

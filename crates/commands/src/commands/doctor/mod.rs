@@ -124,15 +124,16 @@ impl DoctorReport {
         self.findings
     }
 
-    /// The line that leads the report if no check has failed or warned.
-    fn healthy_line(&self) -> Option<String> {
-        if self.count(Grade::Wrong) + self.count(Grade::Warn) > 0 {
+    /// The line that leads the report if no check has failed.
+    fn summary_line(&self) -> Option<String> {
+        if self.count(Grade::Wrong) > 0 {
             return None;
         }
         let passed = self.count(Grade::Ok);
-        Some(match self.count(Grade::Skipped) {
-            0 => format!("Healthy: all {passed} checks passed."),
-            skipped => format!("Healthy: {passed} checks passed, {skipped} skipped."),
+        Some(match (self.count(Grade::Warn), self.count(Grade::Skipped)) {
+            (0, 0) => format!("Healthy: all {passed} checks passed."),
+            (0, skipped) => format!("Healthy: {passed} checks passed, {skipped} skipped."),
+            (warnings, _) => format!("No check failed, with {}.", table::count(warnings, "warning")),
         })
     }
 
@@ -147,7 +148,7 @@ pub(super) async fn run(args: DoctorArgs, output: &Output) -> Result<(), CliFail
     let report = run_checks(&api).await?;
     let whole = json!({ "agent": api.address().to_string(), "findings": report.findings });
     if screen.is_table() {
-        if let Some(line) = report.healthy_line() {
+        if let Some(line) = report.summary_line() {
             screen.line(line).await;
         }
         // The findings are not printed as a table, because a table would cut the advice.
@@ -201,7 +202,7 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
             Grade::Wrong,
             "ready",
             failure.to_string().replace(ASK_DOCTOR, ""),
-            "tidings join HOST:PORT, or look at its log for refusals",
+            "the lines below say what to do; if none does, look at its log for refusals",
         ),
     }
     // An agent without an identity refuses this.

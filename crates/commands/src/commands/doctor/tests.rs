@@ -44,6 +44,8 @@ fn a_cut_link_is_the_likely_cause_of_a_suspect_member_and_of_its_lost_probes_and
     let members = members.map(|(name, state)| json!({ "member": name, "state": state }));
     about_members(&mut report, &list(&members[..2]));
     assert!(!report.has_cut_link, "an agent that reaches no other member is isolated");
+    assert!(text(&report.findings[0], "/next").contains("the fault may be here"), "{:?}", report.findings);
+    assert_eq!(report.summary_line().as_deref(), Some("No check failed, with 1 warning."));
     report = DoctorReport::default();
     about_members(&mut report, &list(&members));
     let stats = json!({ "probes_sent": 9, "probes_answered_permille": 800, "stream_handshakes_failed": 2 });

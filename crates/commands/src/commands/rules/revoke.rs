@@ -12,7 +12,7 @@ use super::signer::{RulesSigner, SignerArgs};
 use crate::commands::Common;
 use crate::commands::doctor::named;
 use crate::exit::{CliFailure, Exit};
-use crate::output::{Output, utc_time};
+use crate::output::{Output, table, utc_time};
 use tidings_agent_runtime::v2::IdentityJson;
 
 /// Remove an identity from the cluster, with its instances.
@@ -85,7 +85,7 @@ pub(in crate::commands) async fn run(args: RevokeArgs, output: &Output) -> Resul
             "only revoked operators have revoked these, so they can join; revoke each that must not: {void}"
         );
     }
-    let count = if hit.len() == 1 { "1 running member".to_owned() } else { format!("{} running members", hit.len()) };
+    let count = table::count(hit.len(), "running member");
     let line = format!("revoked the certificates of {identity} that began up to {}: {count}", utc_time(until));
     let members: Vec<_> = hit.iter().map(|one| &one.member).collect();
     confirmation.report(&screen, &line, json!({ "identity": identity, "until": until, "members": members })).await
