@@ -11,6 +11,10 @@ use crate::sorted_map::{SortedMap, SortedSet};
 /// Limit on the helpers that are asked about one suspect.
 const HELPERS_MAX: usize = 12;
 
+/// From how many zones the helpers of a suspicion come, if there are that many. When two zones have lost each other,
+/// only a third one reaches the suspect. A larger number would let members in small or made-up zones fill a quorum.
+pub(super) const HELPER_ZONES: usize = 3;
+
 /// A search for helpers that are asked to probe a suspect.
 #[derive(Debug)]
 pub(super) struct HelperSearch<'s> {
@@ -20,11 +24,12 @@ pub(super) struct HelperSearch<'s> {
     pub(super) suspects: &'s ProbeRotation,
     /// The helpers that were asked already.
     pub(super) asked: &'s SortedMap<NodeId, HelpRequest>,
+    /// Helpers of further zones come first until this many zones have one.
+    pub(super) zones_wanted: usize,
 }
 
 impl HelperSearch<'_> {
-    /// Returns up to `count` further helpers. Those of zones that have no helper yet come first: if two zones have lost
-    /// each other, only a third one reaches the suspect.
+    /// Returns up to `count` further helpers.
     pub(super) fn find(&self, count: usize, rng: &mut Xoshiro256PlusPlus) -> Vec<NodeId> {
         let reachable = self.roster.reachable_len();
         let room = HELPERS_MAX.saturating_sub(self.asked.len());
@@ -35,7 +40,7 @@ impl HelperSearch<'_> {
             .into_iter()
             .filter_map(|index| self.roster.nth_reachable(index))
             .filter(|other| self.may_help(*other))
-            .partition(|other| zones.insert(self.zone_of(*other)));
+            .partition(|other| zones.len() < self.zones_wanted && zones.insert(self.zone_of(*other)));
         of_new_zones.into_iter().chain(others).take(count.min(room)).collect()
     }
 

@@ -122,7 +122,7 @@ impl Links {
 
     /// Notes the round-trip time of a probe, unless it says nothing about the link.
     pub(super) fn note_rtt(&mut self, now: Time, from: NodeId, sample: Duration, is_late: bool) {
-        if sample > TIMEOUT_MAX || !self.late_answers.is_meaningful(now, from, sample, is_late) {
+        if !self.late_answers.is_meaningful(now, from, sample, is_late) || sample > TIMEOUT_MAX {
             return;
         }
         match self.rtts.get_mut(&from) {

@@ -10,7 +10,7 @@ use super::DetectorAction;
 use super::DetectorMechanism;
 use super::evidence::{self, ProbeReport, QUORUM, SuspicionState};
 use super::help_request::{HelpRequest, REPLACEMENTS};
-use super::helper_search::HelperSearch;
+use super::helper_search::{HELPER_ZONES, HelperSearch};
 use super::indirect_probe::HELPER_PROBES_MAX;
 use super::link::AnswerRatio;
 use super::probe_burst::{ProbeBurst, ProbePurpose};
@@ -406,7 +406,8 @@ impl Suspicions {
         self.backoffs.retain(is_present);
     }
 
-    /// Chooses up to `count` helpers for a member that is not suspected yet.
+    /// Chooses up to `count` helpers for a member that is not suspected yet. No zone is preferred: a quick check needs
+    /// each helper, so a distant one would often make it fail.
     pub(super) fn find_helpers(
         &self,
         id: NodeId,
@@ -414,7 +415,8 @@ impl Suspicions {
         roster: &Roster,
         rng: &mut Xoshiro256PlusPlus,
     ) -> Vec<Peer> {
-        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked: &SortedMap::new() };
+        let asked = &SortedMap::new();
+        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked, zones_wanted: 0 };
         search.find(count, rng).into_iter().filter_map(|id| roster.get(id)).map(|entry| *entry.peer).collect()
     }
 
@@ -428,7 +430,8 @@ impl Suspicions {
         rng: &mut Xoshiro256PlusPlus,
         prober: &mut Prober,
     ) {
-        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked: &self.open[&id].helpers };
+        let asked = &self.open[&id].helpers;
+        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked, zones_wanted: HELPER_ZONES };
         for other in search.find(count, rng) {
             self.ask_helper(now, id, other, roster, prober);
         }
