@@ -366,7 +366,7 @@ async fn request_drain(args: &DrainArgs, api: &AgentClient, screen: &Screen<'_>)
     let silent = if silent.is_empty() { silent } else { format!("; not confirmed by {silent}") };
     let confirmed = table::count(drained.confirmed, "member");
     let line = format!("drained within {} ms: {confirmed} confirmed{silent}", drained.took_ms);
-    let left = format!("{} calls and {} tasks", drained.calls_left, drained.tasks_left);
+    let left = format!("{} and {}", table::count(drained.calls_left, "call"), table::count(drained.tasks_left, "task"));
     show_result(&drained, &line, screen).await?;
     if drained.clean {
         return Ok(());

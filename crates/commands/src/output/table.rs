@@ -193,8 +193,9 @@ fn instance_rows(shown: &ShownView) -> Vec<Vec<Cell>> {
 }
 
 /// A number with its noun, such as `2 members`.
-pub fn count(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+pub fn count(number: impl ToString, noun: &str) -> String {
+    let number = number.to_string();
+    format!("{number} {noun}{}", if number == "1" { "" } else { "s" })
 }
 
 /// The source of an import, and for how long it has been stale. Empty for any other instance.

@@ -202,7 +202,7 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
             Grade::Wrong,
             "ready",
             failure.to_string().replace(ASK_DOCTOR, ""),
-            "the lines below say what to do; if none does, look at its log for refusals",
+            "if no other finding says why, look at its log",
         ),
     }
     // An agent without an identity refuses this.

@@ -2,8 +2,9 @@
 
 use tidings_agent_runtime::v2::{MeasuredSettingJson, MeasuredZoneJson, MeasurementJson};
 
-use super::text::{ScenarioText, counted, quoted, span};
+use super::text::{ScenarioText, quoted, span};
 use super::{network, stalls, workload};
+use crate::output::table;
 
 /// The scenario file for a measurement.
 pub(super) fn scenario(measured: &MeasurementJson) -> String {
@@ -43,14 +44,14 @@ fn write_members(text: &mut ScenarioText, measured: &MeasurementJson) {
         text.comment(&format!(
             "UNKNOWN: the links of {}, beyond the limit of {}. Their members count, but run in the zones below. Run \
              the command in such a zone to see its links.",
-            counted(measured.zones_left_out, "smaller zone"),
+            table::count(measured.zones_left_out, "smaller zone"),
             measured.zones.len(),
         ));
     }
     if measured.unreachable > 0 {
         text.comment(&format!(
             "Unreachable, and so counted but not probed: {}.",
-            counted(measured.unreachable, "member")
+            table::count(measured.unreachable, "member")
         ));
     }
     text.line(&format!("nodes = {}", measured.members));

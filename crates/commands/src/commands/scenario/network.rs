@@ -2,8 +2,9 @@
 
 use tidings_agent_runtime::v2::{MeasurementJson, ProbedMemberJson};
 
-use super::text::{ScenarioText, counted, percent, quoted, span};
+use super::text::{ScenarioText, percent, quoted, span};
 use super::total;
+use crate::output::table;
 use tidings_core::node::MEASURE_FOR_MAX;
 
 /// The simulator adds a log-normal time to each half of `rtt`, with a sigma of 0.5 and a median of `jitter` times that
@@ -55,13 +56,13 @@ fn write_samples(text: &mut ScenarioText, measured: &MeasurementJson) {
     for zone in measured.zones.iter().map(|zone| &zone.zone) {
         let Some(mean) = mean_rtt_us(measured, zone) else { continue };
         let members = measured.probed.iter().filter(|member| member.zone == *zone && member.timely > 0);
-        let answers = counted(members.clone().map(|member| member.timely as f64).sum::<f64>(), "answer");
-        let members = counted(members.count(), "member");
+        let answers = table::count(members.clone().map(|member| member.timely as f64).sum::<f64>(), "answer");
+        let members = table::count(members.count(), "member");
         text.line(&format!("#   to {}: {} ({answers} of {members})", quoted(zone), span(mean)));
     }
     let silent = measured.probed.iter().filter(|member| member.timely == 0).count();
     if silent > 0 {
-        let silent = counted(silent, "member");
+        let silent = table::count(silent, "member");
         text.comment(&format!("{silent} answered no probe, which is not counted as loss. See `tidings doctor`."));
     }
 }
@@ -115,7 +116,7 @@ pub(super) fn write_loss(text: &mut ScenarioText, measured: &MeasurementJson) {
     text.comment(&format!(
         "{lost} of {} got no answer. A probe travels both ways, and `loss` is for one: it lies between {low} and \
          {high}, with a confidence of 95%. The simulator gives all links the loss of this agent's links.",
-        counted(probes, "probe"),
+        table::count(probes, "probe"),
     ));
     let worst = measured.probed.iter().max_by_key(|member| member.lost);
     if let Some(ProbedMemberJson { member, lost: its_lost, probes, .. }) = worst.filter(|_| lost > 0.0) {

@@ -2,8 +2,9 @@
 
 use tidings_agent_runtime::v2::{MeasurementJson, StallClassJson};
 
-use super::text::{ScenarioText, counted, quoted, span};
+use super::text::{ScenarioText, quoted, span};
 use super::total;
+use crate::output::table;
 
 /// The length of the timeline, unless a rare stall needs more time.
 const TIMELINE_MIN_US: f64 = 120e6;
@@ -60,7 +61,7 @@ pub(super) fn write(text: &mut ScenarioText, measured: &MeasurementJson) {
     write_late_answers(text, measured);
     for stalls in &measured.stalls.classes {
         let step = FreezeStep::of(stalls, measured);
-        let seen = format!("{} of up to {} at this agent.", counted(stalls.count, "stall"), span(step.lasts_us));
+        let seen = format!("{} of up to {} at this agent.", table::count(stalls.count, "stall"), span(step.lasts_us));
         text.line("");
         text.comment(&seen);
         if step.needs_us() > TIMELINE_MAX_US {
@@ -78,7 +79,7 @@ fn write_basis(text: &mut ScenarioText, measured: &MeasurementJson) {
     text.comment(&format!(
         "This agent noticed {} in the {} since its start. A stall shows when a timer is {} late, and the agent sleeps \
          for about {} at a time. So a length may be too short by that much, and stalls below {} are counted too seldom.",
-        counted(count, "stall"),
+        table::count(count, "stall"),
         span(stalls.observed_ms as f64 * 1e3),
         span(stalls.min_ms as f64 * 1e3),
         span(stalls.sleep_ms as f64 * 1e3),
@@ -103,8 +104,8 @@ fn write_late_answers(text: &mut ScenarioText, measured: &MeasurementJson) {
     text.comment(&format!(
         "{} of {} came late, by up to {} from {}. That member, this agent or the network stalled. Late answers count \
          neither as round trips nor as loss.",
-        counted(total(measured, |member| member.late as f64), "answer"),
-        counted(late.count(), "member"),
+        table::count(total(measured, |member| member.late as f64), "answer"),
+        table::count(late.count(), "member"),
         span(latest.late_max_us as f64),
         quoted(&latest.member),
     ));

@@ -52,12 +52,6 @@ pub(super) fn percent(share: f64) -> String {
     format!("{}%", rounded(share * 100.0))
 }
 
-/// A number with a noun in the singular or the plural.
-pub(super) fn counted(count: impl ToString, noun: &str) -> String {
-    let count = count.to_string();
-    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
-}
-
 /// A number with three significant digits, or all of its whole ones.
 pub(super) fn rounded(number: f64) -> String {
     let decimals = (2.0 - number.log10().floor()).clamp(0.0, 6.0) as usize;

@@ -3,7 +3,8 @@
 use tidings_core::records::limits::RECORD_BYTES_MAX;
 
 use super::stalls::timeline_us;
-use super::text::{ScenarioText, counted, rounded};
+use super::text::{ScenarioText, rounded};
+use crate::output::table;
 use tidings_agent_runtime::v2::{MeasurementJson, WorkloadJson};
 
 /// What a simulated instance has without metadata.
@@ -29,11 +30,11 @@ pub(super) fn write(text: &mut ScenarioText, measured: &MeasurementJson) {
     text.comment(&format!(
         "The cluster has {}. In {} s there were {}, {} and {}. Rarer ones need a longer --for. UNKNOWN: values, \
          messages and queries; add them to `[messaging]` if they matter.",
-        counted(instances, "instance"),
+        table::count(instances, "instance"),
         rounded(seconds),
-        counted(changes, "change"),
-        counted(registrations, "registration"),
-        counted(withdrawals, "withdrawal"),
+        table::count(changes, "change"),
+        table::count(registrations, "registration"),
+        table::count(withdrawals, "withdrawal"),
     ));
     let metadata = record_bytes.saturating_sub(BARE_INSTANCE_BYTES).min(METADATA_BYTES_MAX);
     let room = (COPIES_MAX / members).min(ALL_METADATA_BYTES_MAX / metadata.max(1)) / members;
