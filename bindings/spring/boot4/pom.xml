@@ -8,7 +8,7 @@
   </parent>
   <artifactId>tidings-spring-boot4-starter</artifactId>
   <properties>
-    <boot.version>4.2.0</boot.version>
-    <cloud.version>5.1.0</cloud.version>
+    <boot.version>4.2.1</boot.version>
+    <cloud.version>5.1.1</cloud.version>
   </properties>
 </project>

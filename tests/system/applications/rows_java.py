@@ -118,6 +118,6 @@ ROWS = [
     *[dubbo_row(api, protocol) for api in ("zookeeper", "nacos") for protocol in ("dubbo", "tri")],
     *[dubbo_row(api, "dubbo", mode) for api in ("zookeeper", "nacos") for mode in ("instance", "interface")],
     nacos_row("3.2.1"),
-    nacos_row("2.5.1"),
+    nacos_row("2.5.2"),
     nacos_row("1.4.8", poll_s=1),
 ]

@@ -13,14 +13,14 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
 BUILT = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve() / "applications/java"
 STARTERS = ROOT / "bindings/spring/pom.xml"
-RESOLVE = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath"
+RESOLVE = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath"
 
 # These only save processor time and memory.
 THRIFT = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms128m", "-Xmx256m"]
 THRIFT += ["-XX:-UsePerfData", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
 
 LINE_4 = {"boot": "3.5.16", "cloud": "2025.0.0", "jackson": "com.fasterxml.jackson", "alibaba": "2025.0.0.0"}
-LINE_5 = {"boot": "4.2.0", "cloud": "2026.0.0", "jackson": "tools.jackson"}
+LINE_5 = {"boot": "4.2.1", "cloud": "2026.0.1", "jackson": "tools.jackson"}
 
 SPRING_PARTS = ["demo/Arguments.java", "demo/Calls.java", "application.properties"]
 PARTS = {
@@ -117,5 +117,5 @@ def with_starter(main: str, boot: int, profiles: str = "starter") -> Program:
     return Program(f"{main.lower()}-boot{boot}", main, profiles, versions)
 
 
-GRPC_JAVA = Program("grpc-java", "Xds", "grpc", {"grpc": "1.85.1"})
+GRPC_JAVA = Program("grpc-java", "Xds", "grpc", {"grpc": "1.86.0"})
 EUREKA_SERVER = Program("eureka-server", "EurekaServer", "spring,eureka-server", LINE_4)

@@ -6,7 +6,7 @@ replace calls => ../calls
 
 require (
 	calls v0.0.0-00010101000000-000000000000
-	github.com/hashicorp/consul/api v1.34.5
+	github.com/hashicorp/consul/api v1.35.0
 )
 
 require (
