@@ -58,6 +58,12 @@ fn two_pauses_do_not_delay_the_report_of_a_crash() {
     must_hold_with(&library::scenario("pause-allowed").unwrap(), [950_004]);
 }
 
+/// In these seeds, the evidence is enough, but further helpers still probe when the time of the suspicion is over.
+#[test]
+fn a_suspicion_stays_open_for_the_helpers_that_it_asks_late() {
+    must_hold_with(&library::scenario("slow-waves-then-dead").unwrap(), [971_241, 971_528]);
+}
+
 /// The new round trip lies between the quick timeout and the usual one, so it does not count as a latency spike.
 #[test]
 fn a_quick_check_does_not_report_a_slow_member_again() {

@@ -508,9 +508,12 @@ impl Suspicions {
         // Without helpers, only the cut check tells silence from packet loss.
         let is_unchecked = quorum == 0 && roster.get(id).is_some_and(|entry| entry.state == MemberState::Reachable);
         let is_early = match result {
-            SuspicionState::Confirmed { is_lossy, .. } => {
-                now < suspicion.patient_until || suspicion.has_helper_at_work(roster) || (is_unchecked && !is_lossy)
+            SuspicionState::Confirmed { .. } if suspicion.has_helper_at_work(roster) => {
+                // If the time ran out before the next probe, which evaluates again, the evidence would be lost.
+                suspicion.until = suspicion.until.max(suspicion.burst.next_at + prober.timeout_after_loss(id));
+                true
             }
+            SuspicionState::Confirmed { is_lossy, .. } => now < suspicion.patient_until || (is_unchecked && !is_lossy),
             _ => false,
         };
         let is_silent = matches!(result, SuspicionState::Confirmed { is_lossy: false, .. });
