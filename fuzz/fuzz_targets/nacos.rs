@@ -2,7 +2,6 @@
 #![no_main]
 
 use prost::Message as _;
-use tidings_interfaces::nacos::instance::exact_weight;
 use tidings_interfaces::nacos::messages::NacosPayload;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
@@ -14,7 +13,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         if let Ok(instance) = stated.to_instance(&request.service_name)
             && !is_dubbos
         {
-            assert_eq!(exact_weight(&instance), stated.weight);
+            assert_eq!(instance.exact_weight(), stated.weight);
         }
     }
 });
