@@ -344,7 +344,7 @@ fn a_drain_that_was_cut_off_is_code_8_and_names_who_was_silent() {
     let agent = Agent::new(&[("POST /v2/drain", 200, drained(true)), ("POST /v2/drain", 200, drained(false))]);
     assert_eq!(agent.shows(&["drain"]), "drained within 40 ms: 3 members confirmed\n");
     let stderr = agent.fails(8, &["drain", "--drain-timeout", "2s"]);
-    assert!(stderr.contains("c (silent)") && stderr.contains("1 call"), "{stderr}");
+    assert!(stderr.contains("c (silent)") && stderr.contains("1 call and"), "{stderr}");
     assert_eq!(agent.last_change().body, json!({ "timeout_ms": 2_000 }));
 }
 

@@ -86,6 +86,7 @@ async fn an_entry_takes_no_check_with_a_secret_because_its_checks_reach_all_memb
     ] {
         let (status, text) = add(url, header).await;
         assert!(status == 400 && text.contains(part) && !text.contains("hidden"), "{status} {text}");
+        assert!(text.contains("all members can read"), "{text}");
     }
     assert_eq!(add("http://127.0.0.1:1/health", json!({})).await.0, 200);
 
