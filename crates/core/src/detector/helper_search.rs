@@ -32,16 +32,19 @@ impl HelperSearch<'_> {
     /// Returns up to `count` further helpers.
     pub(super) fn find(&self, count: usize, rng: &mut Xoshiro256PlusPlus) -> Vec<NodeId> {
         let reachable = self.roster.reachable_len();
-        let room = HELPERS_MAX.saturating_sub(self.asked.len());
+        let count = count.min(HELPERS_MAX.saturating_sub(self.asked.len()));
         // Each helper is drawn by itself. In fixed strides, all of them can miss one side of a cut again and again.
         let drawn = rand::seq::index::sample(rng, reachable, reachable.min(4 * HELPERS_MAX));
+        if count == 0 {
+            return Vec::new();
+        }
         let mut zones: SortedSet<&str> = self.asked.keys().map(|other| self.zone_of(*other)).collect();
         let (of_new_zones, others): (Vec<_>, Vec<_>) = drawn
             .into_iter()
             .filter_map(|index| self.roster.nth_reachable(index))
             .filter(|other| self.may_help(*other))
             .partition(|other| zones.len() < self.zones_wanted && zones.insert(self.zone_of(*other)));
-        of_new_zones.into_iter().chain(others).take(count.min(room)).collect()
+        of_new_zones.into_iter().chain(others).take(count).collect()
     }
 
     fn zone_of(&self, id: NodeId) -> &str {
