@@ -120,7 +120,8 @@ def python():
 
 @pytest.fixture(scope="module")
 def servers():
-    return packages.python_with("celery==5.7.0", "requests==2.34.2", "uwsgi==2.0.31").parent
+    """pyuwsgi is uWSGI as an extension module. The usual build needs libpython, which not each Python has."""
+    return packages.python_with("celery==5.7.0", "requests==2.34.2", "pyuwsgi==2.0.31").parent
 
 
 @pytest.fixture(scope="module")
@@ -173,7 +174,7 @@ def test_the_tests_and_examples_of_the_last_release_run_unchanged(python, machin
 
 def test_the_workers_that_uwsgi_recycles_call_and_leave(servers, machine, with_package, agent):
     options = "--master --http-socket 127.0.0.1:8000 -p 2 -w app:app --max-requests 1 --min-worker-lifetime 0"
-    server = machine.start("uwsgi", servers / "uwsgi", *options.split(), env=with_package)
+    server = machine.start("uwsgi", servers / "pyuwsgi", *options.split(), env=with_package)
     server.wait_for_line("spawned uWSGI worker 2")
     assert [ask(8000, "/", seconds=30).status for _ in range(8)] == [200] * 8
     server.wait_for_line("Respawned")
