@@ -1,5 +1,5 @@
 // Instances for HTTP, or with the argument `grpc` for gRPC. The line `PORT BEHAVIOUR [MILLISECONDS]` starts or changes
-// one. It prints `got PORT TIME` for each request.
+// one. It prints `listens PORT` when an instance has started, and `got PORT TIME` for each request.
 import http from "node:http";
 import http2 from "node:http2";
 import readline from "node:readline";
@@ -51,6 +51,6 @@ function server(port) {
 
 for await (const line of readline.createInterface(process.stdin)) {
   const [port, behaviour, milliseconds] = line.split(" ");
-  if (!instances.has(port)) server(port).listen(Number(port), "0.0.0.0");
+  if (!instances.has(port)) server(port).listen(Number(port), "0.0.0.0", () => console.log(`listens ${port}`));
   instances.set(port, { behaviour, milliseconds: Number(milliseconds), calls: 0, freeAt: 0 });
 }

@@ -114,6 +114,8 @@ class Trial:
                     abroad.register(row.service, str(port), US_ADDRESS, port)
                 else:
                     self.agent.register(row.service, str(port), port=port, **fields)
+        instances = sum(len(row.ports) for row in self.rows)
+        until("all instances listen", lambda: self.servers.log().count("listens") == instances)
 
     def run(self, caller):
         caller.wait_for_line("(?m)^ready$", 180)
