@@ -21,7 +21,7 @@ REVERSE = "Reverse lookups give names in the domain `tidings`"
 # The cases that differ, each with its reason in the words of docs/interfaces/consul.md.
 NO_CALLS = "all checks of an instance that gets no calls are critical"
 INTENDED = {
-    "write: an unknown field": "Unknown fields and `Address: 0.0.0.0` are accepted",
+    "write: an unknown field and a check": "Unknown fields and `Address: 0.0.0.0` are accepted",
     "write: address 0.0.0.0": "Unknown fields and `Address: 0.0.0.0` are accepted",
     "write: text as address": "An address must be a host, `HOST:PORT` or a URL",
     "write: a long name": "Names have at most 128 bytes",
@@ -126,6 +126,7 @@ SERVICES: dict[str, dict[str, object]] = {
     "address 0.0.0.0": {"Name": "any", "Address": "0.0.0.0", "Port": 96},
     "text as address": {"Name": "text", "Address": "a; b", "Port": 96},
     "an unknown field": {"Name": "typo", "Prot": 80},
+    "an unknown field and a check": {"Name": "typo", "Prot": 80, "Check": UP},
     "no name": {"Port": 97},
     "a long name": {"Name": "n" * 129},
     "two checks": {"Name": "two", "Port": 98, "Checks": [{**UP, "Name": "disk"}, {**UP, "Name": "db"}]},
