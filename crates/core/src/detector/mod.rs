@@ -133,6 +133,8 @@ pub(crate) struct Detector {
     roll_calls: RollCalls,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
+    /// The member that sent the latest probe message.
+    last_sender: Option<NodeId>,
     pub(crate) stalls: StallFigures,
     /// Counters of the detector.
     pub(crate) counters: Counters,
@@ -156,6 +158,7 @@ impl Detector {
             roll_calls: RollCalls::new(now),
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
+            last_sender: None,
             host_probes: HostProbes::default(),
             stalls: StallFigures::new(now),
             counters: Counters::default(),
@@ -323,9 +326,17 @@ impl Detector {
         }
         let absent = self.rounds.next_few(absent);
         let suspects = self.suspicions.next_to_probe(std::mem::take(&mut self.rounds.probes_all_suspects), roster);
-        for id in absent.into_iter().chain(suspects).chain(random_unreachable(roster, rng)) {
+        let others = random_unreachable(roster, rng).into_iter().chain(self.member_to_recover_with(roster));
+        for id in absent.into_iter().chain(suspects).chain(others) {
             self.begin_attempt(now, id, roster);
         }
+    }
+
+    /// Only answers improve a poor health score, and a silent successor gives none. Without another member to probe,
+    /// the last few members of a cluster would stay too poor to help each other, and never report the dead ones.
+    fn member_to_recover_with(&self, roster: &Roster) -> Option<NodeId> {
+        let is_successor_silent = roster.successor().is_some_and(|id| self.suspicions.suspects.contains(id));
+        self.last_sender.filter(|_| self.health().is_poor() && is_successor_silent)
     }
 
     /// Probes the next reachable successor on the ring, and more while these are silent. Returns the unreachable
@@ -749,6 +760,7 @@ impl Detector {
     pub(crate) fn receive(&mut self, now: Time, from: Peer, probe: Probe, roster: &Roster) {
         // After a stall, the datagrams that have waited arrive before the wake-up.
         self.prober.connectivity.excuse_short_stall(now, self.next_wake());
+        self.last_sender = Some(from.id);
         match probe {
             Probe::Ping { number, heartbeats, .. } => {
                 if let Some(request) = heartbeats {
