@@ -22,7 +22,7 @@ pub(super) struct WorkerNotice {
     pub(super) grace_ms: u64,
     pub(super) majority_of: Option<usize>,
     pub(super) lacks_majority: bool,
-    /// The hash and the weight of each instance within its grace.
+    /// The hash and the weight of each instance within its grace, or just after its restart.
     pub(super) waits_for: Vec<(u64, u32)>,
     /// The token of each silent instance whose grace has ended.
     pub(super) has_replaced: Vec<u64>,

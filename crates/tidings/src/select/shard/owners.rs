@@ -1,6 +1,6 @@
 //! Finds the owner of a key for a caller, by the rules that the workers publish.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::assignment::{ShardInstance, Shards};
@@ -56,9 +56,11 @@ impl KeyOwners {
         let name = service.name().to_string();
         let has_majority =
             |one: &WorkerNotice| notices.iter().any(|other| other.selector == one.selector && !other.lacks_majority);
+        let healthy: BTreeSet<_> = service.healthy().iter().map(|one| ShardInstance::of(one).hash).collect();
+        let waits = |one: &WorkerNotice| one.waits_for.iter().any(|(hash, _)| !healthy.contains(hash));
         match notices.iter().find(|one| one.lacks_majority && !has_majority(one)).and_then(|one| one.majority_of) {
             Some(workers) => Some(PickError::NoMajority { name, workers }),
-            None => notices.iter().any(|one| !one.waits_for.is_empty()).then_some(PickError::OwnerAway { name }),
+            None => notices.iter().any(waits).then_some(PickError::OwnerAway { name }),
         }
     }
 

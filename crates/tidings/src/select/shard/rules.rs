@@ -22,6 +22,10 @@ const PROBE_AFTER: Duration = Duration::from_secs(1);
 /// How often the majority is counted. Messages cause no new snapshot.
 const COUNT_EVERY: Duration = Duration::from_millis(250);
 
+/// A worker that has restarted stays in the notice for this long. A caller may get the notice before the new instance,
+/// and would send the calls for its keys to workers that never had them.
+const RETURN_SPREADS_WITHIN: Duration = Duration::from_secs(1);
+
 /// Why a worker owns no key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(super) enum Abstention {
@@ -53,6 +57,18 @@ pub(super) struct OwnershipRules {
 struct Absence {
     instance: ShardInstance,
     grace_ends: Time,
+    /// Until when callers may not know of the restart that has ended the grace.
+    return_spreads_until: Time,
+}
+
+impl Absence {
+    fn of(one: &ServiceInstance, grace_ends: Time) -> Self {
+        Self { instance: ShardInstance::of(one), grace_ends, return_spreads_until: Time::ZERO }
+    }
+
+    fn ends(&self) -> Time {
+        self.grace_ends.max(self.return_spreads_until)
+    }
 }
 
 impl OwnershipRules {
@@ -93,8 +109,10 @@ impl OwnershipRules {
 
     /// What callers must know of the last decision. Without a grace, a silent worker changes no notice.
     pub(super) fn notice(&self, abstention: Option<Abstention>, now: Time) -> WorkerNotice {
-        let ended = self.absences.iter().filter(|(_, absence)| !self.grace.is_zero() && now >= absence.grace_ends);
-        let waited_for = self.within_grace(now).map(|absence| (absence.instance.hash, absence.instance.weight));
+        let is_awaited = |absence: &Absence| now < absence.grace_ends || self.has_just_returned(absence, now);
+        let ended = self.absences.iter().filter(|(_, absence)| !self.grace.is_zero() && !is_awaited(absence));
+        let awaited = self.absences.values().filter(|absence| is_awaited(absence));
+        let waited_for = awaited.map(|absence| (absence.instance.hash, absence.instance.weight));
         WorkerNotice {
             selector: PublishedSelector::of(&self.selector),
             grace_ms: u64::try_from(self.grace.as_millis()).unwrap_or(u64::MAX),
@@ -103,6 +121,12 @@ impl OwnershipRules {
             waits_for: waited_for.take(ABSENCES_MAX).collect(),
             has_replaced: ended.map(|(place, _)| place.token()).take(ABSENCES_MAX).collect(),
         }
+    }
+
+    /// Whether the worker has restarted a moment ago, and owns the same keys again.
+    fn has_just_returned(&self, absence: &Absence, now: Time) -> bool {
+        let is_same = |one: ShardInstance| one.has_name_of(&absence.instance) && one.weight == absence.instance.weight;
+        now < absence.return_spreads_until && self.served.iter().map(ShardInstance::of).any(is_same)
     }
 
     pub(super) fn is_worker(&self, offered: &ServiceInstance) -> bool {
@@ -115,15 +139,14 @@ impl OwnershipRules {
         let starts: BTreeMap<_, _> = members.iter().map(|member| (&member.name, member.peer.nonce)).collect();
         let is_replaced = |member: &Member| starts.get(&member.name).is_some_and(|nonce| *nonce != member.peer.nonce);
         for one in std::mem::take(&mut self.served).iter().filter(|one| is_replaced(&one.member)) {
-            let absence = Absence { instance: ShardInstance::of(one), grace_ends: now + self.grace };
-            self.absences.entry(InstanceRef::of(one)).or_insert(absence);
+            self.absences.entry(InstanceRef::of(one)).or_insert_with(|| Absence::of(one, now + self.grace));
         }
     }
 
     /// When the decision may change without a new snapshot.
     pub(super) fn next_due(&self, now: Time) -> Option<Time> {
         let next_count = self.stated_workers.map(|_| now + COUNT_EVERY);
-        self.within_grace(now).map(|absence| absence.grace_ends).chain(next_count).min()
+        self.absences.values().map(Absence::ends).filter(|ends| now < *ends).chain(next_count).min()
     }
 
     /// The workers that must answer a probe to count for the majority, the most urgent first.
@@ -161,10 +184,10 @@ impl OwnershipRules {
         let absent: BTreeMap<_, _> =
             accepted.iter().filter(|one| is_absent(one)).map(|one| (InstanceRef::of(one), one)).collect();
         // A grace outlasts the record, because a restart erases the old instance before it registers the new one.
-        self.absences.retain(|place, absence| now < absence.grace_ends || absent.contains_key(place));
+        self.absences.retain(|place, absence| now < absence.ends() || absent.contains_key(place));
         let grace_ends = now + self.grace;
         for (place, one) in absent {
-            self.absences.entry(place).or_insert_with(|| Absence { instance: ShardInstance::of(one), grace_ends });
+            self.absences.entry(place).or_insert_with(|| Absence::of(one, grace_ends));
         }
     }
 
@@ -174,6 +197,9 @@ impl OwnershipRules {
             // The absence of an earlier start is kept, so that it gets no second grace.
             let returned = ShardInstance::of(one);
             for earlier in self.absences.values_mut().filter(|absence| absence.instance.has_name_of(&returned)) {
+                if now < earlier.grace_ends {
+                    earlier.return_spreads_until = now + RETURN_SPREADS_WITHIN;
+                }
                 earlier.grace_ends = now;
             }
         }

@@ -209,6 +209,14 @@ fn the_guarantees_for_sharded_workers_hold() {
     }
 }
 
+/// With this seed, the caller gets the notices of the other workers before the instance of the restarted one.
+#[test]
+fn no_call_moves_while_a_restart_spreads() {
+    let mut history = History::new(60);
+    history.return_within_the_grace("c", &["a", "b", "d", "e"], true, ms(1_750));
+    history.recover();
+}
+
 #[test]
 fn a_worker_that_is_paused_beyond_the_grace_shares_its_keys_until_it_resumes() {
     let mut history = History::new(1);
