@@ -131,6 +131,11 @@ impl SharedDriverState {
         listed.iter().chain(&**departed).find(|member| member.peer.id == id).map(|member| Arc::clone(&member.name))
     }
 
+    /// Whether this start of a member was lately removed although it did not leave, as when another took its address.
+    pub(crate) fn was_forgotten(&self, member: &Member) -> bool {
+        self.departed.load().iter().any(|one| one.peer.is_same_start(&member.peer) && one.state != MemberState::Left)
+    }
+
     /// How long ago the last part of the records has arrived; `None` if none has.
     pub(crate) fn since_join_progress(&self) -> Option<Duration> {
         self.join_progress.load().as_ref().map(|progress| self.clock.now().since(progress.at))

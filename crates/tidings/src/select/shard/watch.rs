@@ -171,7 +171,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         let name = self.watch.current().name();
         let service = self.reader.service(name).unwrap_or_else(|| Arc::new(Service::empty(name)));
         let surplus_before = self.rules.surplus();
-        self.rules.note_restarts(&self.reader.members(), now);
+        self.rules.note_restarts(&self.reader.members(), |member| self.shared.was_forgotten(member), now);
         let decision = self.rules.decide(&service, self.owned.me(), now);
         let me = self.owned.me();
         let own = service.all().iter().filter(|one| one.member.peer.id == me && self.rules.is_worker(one));

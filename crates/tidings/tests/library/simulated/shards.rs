@@ -217,6 +217,14 @@ fn no_call_moves_while_a_restart_spreads() {
     history.recover();
 }
 
+/// With this seed, workers forget the earlier start before they know the name of the new one.
+#[test]
+fn no_key_moves_in_an_instant_restart() {
+    let mut history = History::new(71);
+    history.return_within_the_grace("c", &["a", "b", "d", "e"], true, Duration::ZERO);
+    history.recover();
+}
+
 #[test]
 fn a_worker_that_is_paused_beyond_the_grace_shares_its_keys_until_it_resumes() {
     let mut history = History::new(1);
