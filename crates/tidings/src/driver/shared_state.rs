@@ -131,9 +131,11 @@ impl SharedDriverState {
         listed.iter().chain(&**departed).find(|member| member.peer.id == id).map(|member| Arc::clone(&member.name))
     }
 
-    /// Whether this start of a member was lately removed although it did not leave, as when another took its address.
+    /// Whether this start of a member is no longer listed although it did not leave, as when another took its address.
     pub(crate) fn was_forgotten(&self, member: &Member) -> bool {
-        self.departed.load().iter().any(|one| one.peer.is_same_start(&member.peer) && one.state != MemberState::Left)
+        let is_same = |one: &&Arc<Member>| one.peer.is_same_start(&member.peer);
+        let has_not_left = self.departed.load().iter().find(is_same).is_some_and(|one| one.state != MemberState::Left);
+        has_not_left && self.reader.members().iter().find(is_same).is_none()
     }
 
     /// How long ago the last part of the records has arrived; `None` if none has.

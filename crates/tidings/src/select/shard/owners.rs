@@ -56,7 +56,8 @@ impl KeyOwners {
         let name = service.name().to_string();
         let has_majority =
             |one: &WorkerNotice| notices.iter().any(|other| other.selector == one.selector && !other.lacks_majority);
-        let healthy: BTreeSet<_> = service.healthy().iter().map(|one| ShardInstance::of(one).hash).collect();
+        let healthy = service.all().iter().filter(|one| one.is_healthy_on_its_machine());
+        let healthy: BTreeSet<_> = healthy.map(|one| ShardInstance::of(one).hash).collect();
         let waits = |one: &WorkerNotice| one.waits_for.iter().any(|(hash, _)| !healthy.contains(hash));
         match notices.iter().find(|one| one.lacks_majority && !has_majority(one)).and_then(|one| one.majority_of) {
             Some(workers) => Some(PickError::NoMajority { name, workers }),

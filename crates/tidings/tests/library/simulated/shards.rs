@@ -226,6 +226,20 @@ fn no_key_moves_in_an_instant_restart() {
 }
 
 #[test]
+fn a_worker_that_was_forgotten_once_gets_no_grace_when_it_leaves() {
+    let mut history = History::new(1);
+    let worker = history.simulation.member("e");
+    history.simulation.pause("e");
+    history.simulation.run_for(secs(11 * 60));
+    assert_eq!(history.simulation.member("a").members().len(), WORKERS.len(), "the caller is listed, and e is not");
+    history.simulation.resume("e");
+    history.recover();
+    history.simulation.run_on("e", async move { drop(tokio::spawn(async move { worker.leave().await })) });
+    history.simulation.run_for(ms(500));
+    assert_eq!(history.owned.counts(&WORKERS[..4]), (KEYS, KEYS));
+}
+
+#[test]
 fn a_worker_that_is_paused_beyond_the_grace_shares_its_keys_until_it_resumes() {
     let mut history = History::new(1);
     history.simulation.pause("e");
