@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use crate::world::{HostIndex, World};
 
 /// The groups of members that are connected by addresses: one member has the present address of another, as that of a
-/// seed or of a member, and the link between them works without heavy loss. No protocol can unite two groups in time,
-/// such as a cluster and a member whose only seed died before it named any other.
+/// seed or of a member, and the link between them works with less loss than the guarantee of detection allows. No
+/// time is promised for uniting two groups, such as a cluster and a member whose only seed died before it named any
+/// other.
 pub(crate) struct AcquaintedGroups(BTreeMap<HostIndex, HostIndex>);
 
 impl AcquaintedGroups {
