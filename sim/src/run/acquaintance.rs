@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use crate::world::{HostIndex, World};
 
 /// The groups of members that are connected by addresses: one member has the present address of another, as that of a
-/// seed or of a member, and the link between them works with less loss than the guarantee of detection allows. No
-/// time is promised for uniting two groups, such as a cluster and a member whose only seed died before it named any
-/// other.
+/// seed or of a member, and the link between them works. No protocol can unite two groups, such as a cluster and a
+/// member whose only seed died before it named any other.
 pub(crate) struct AcquaintedGroups(BTreeMap<HostIndex, HostIndex>);
 
 impl AcquaintedGroups {
@@ -16,7 +15,7 @@ impl AcquaintedGroups {
         let mut groups = Self(BTreeMap::new());
         for (host, _) in world.running() {
             for other in world.hosts_known_to(host) {
-                if truth.answers(other, host) && truth.answers(host, other) && truth.is_link_sound(host, other) {
+                if truth.answers(other, host) && truth.answers(host, other) {
                     groups.unite(host, other);
                 }
             }
