@@ -17,6 +17,8 @@ pub(crate) enum DetectorAction {
     ProbeHost(Peer),
     /// The member at this address has not answered. If it is a seed, send it a Hello, because it may have restarted.
     GreetIfSeed(SocketAddr),
+    /// Send a Hello, because a port that was closed refuses no longer. A new start there cannot read the probes.
+    Greet(SocketAddr),
     /// This member no longer reaches the given one. Others may still reach it.
     Suspect(NodeId),
     /// This member reaches the given one again.

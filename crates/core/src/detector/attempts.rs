@@ -29,6 +29,8 @@ pub(super) struct Attempt {
     pause_ends: Option<Time>,
     /// Whether the second probe follows after the quick timeout.
     retries_early: bool,
+    /// Whether the host has answered that no process has the port.
+    pub(super) is_refused: bool,
 }
 
 impl Attempt {
@@ -102,8 +104,15 @@ impl Attempts {
                 patient_until,
                 pause_ends,
                 retries_early: false,
+                is_refused: false,
             },
         );
+    }
+
+    pub(super) fn note_refusal(&mut self, id: NodeId) {
+        if let Some(attempt) = self.0.get_mut(&id) {
+            attempt.is_refused = true;
+        }
     }
 
     /// A quick check counts a pause from the first probe. If that probe is lost, the pause may begin until the second

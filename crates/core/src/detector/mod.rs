@@ -133,8 +133,6 @@ pub(crate) struct Detector {
     roll_calls: RollCalls,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
-    /// The member that sent the latest probe message.
-    last_sender: Option<NodeId>,
     pub(crate) stalls: StallFigures,
     /// Counters of the detector.
     pub(crate) counters: Counters,
@@ -158,7 +156,6 @@ impl Detector {
             roll_calls: RollCalls::new(now),
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
-            last_sender: None,
             host_probes: HostProbes::default(),
             stalls: StallFigures::new(now),
             counters: Counters::default(),
@@ -326,17 +323,18 @@ impl Detector {
         }
         let absent = self.rounds.next_few(absent);
         let suspects = self.suspicions.next_to_probe(std::mem::take(&mut self.rounds.probes_all_suspects), roster);
-        let others = random_unreachable(roster, rng).into_iter().chain(self.member_to_recover_with(roster));
-        for id in absent.into_iter().chain(suspects).chain(others) {
+        for id in absent.into_iter().chain(suspects).chain(random_unreachable(roster, rng)) {
             self.begin_attempt(now, id, roster);
         }
     }
 
-    /// Only answers improve a poor health score, and a silent successor gives none. Without another member to probe,
-    /// the last few members of a cluster would stay too poor to help each other, and never report the dead ones.
-    fn member_to_recover_with(&self, roster: &Roster) -> Option<NodeId> {
+    /// Only answers improve a poor health score, and a silent successor gives none. So this member probes one that
+    /// asks it for help. Otherwise the last few members would stay too poor to help each other, and report no dead one.
+    fn recover_with(&mut self, now: Time, requester: NodeId, roster: &Roster) {
         let is_successor_silent = roster.successor().is_some_and(|id| self.suspicions.suspects.contains(id));
-        self.last_sender.filter(|_| self.health().is_poor() && is_successor_silent)
+        if self.health().is_poor() && is_successor_silent && self.doubt_limit.take(now, requester) {
+            self.probe_now(now, requester, roster);
+        }
     }
 
     /// Probes the next reachable successor on the ring, and more while these are silent. Returns the unreachable
@@ -430,6 +428,7 @@ impl Detector {
         if !self.prober.settings.uses(DetectorMechanism::ClosedPorts) {
             return;
         }
+        members.iter().for_each(|id| self.attempts.note_refusal(*id));
         if self.indirect_probes.on_port_closed(now, addr, &mut self.prober) {
             // Another member suspects it already. If every helper did the same, all of them would ask each other.
             return;
@@ -613,7 +612,13 @@ impl Detector {
     fn handle_failed_attempt(&mut self, now: Time, attempt: Attempt, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         let id = attempt.burst.peer.id;
         let Some(entry) = roster.get(id).filter(|entry| entry.state.is_present()) else { return };
-        if *entry.peer != attempt.burst.peer || entry.state == MemberState::Unreachable {
+        if *entry.peer != attempt.burst.peer {
+            return;
+        }
+        if entry.state == MemberState::Unreachable {
+            if entry.status.has_ended && !attempt.is_refused {
+                self.prober.act(DetectorAction::Greet(entry.peer.addr));
+            }
             return;
         }
         self.counters.probes_failed += 1;
@@ -760,7 +765,6 @@ impl Detector {
     pub(crate) fn receive(&mut self, now: Time, from: Peer, probe: Probe, roster: &Roster) {
         // After a stall, the datagrams that have waited arrive before the wake-up.
         self.prober.connectivity.excuse_short_stall(now, self.next_wake());
-        self.last_sender = Some(from.id);
         match probe {
             Probe::Ping { number, heartbeats, .. } => {
                 if let Some(request) = heartbeats {
@@ -779,6 +783,7 @@ impl Detector {
                 self.counters.indirect_probes_received += 1;
                 if !self.indirect_probes.on_request(now, request, &mut self.prober) {
                     self.counters.indirect_probes_limited += 1;
+                    self.recover_with(now, from.id, roster);
                 }
             }
             Probe::Report { suspicion_number, suspect, requester, is_refused } => {

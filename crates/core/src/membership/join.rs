@@ -228,13 +228,21 @@ impl Contacts {
 
     /// Asks an address soon, unless it is being asked already or did not answer a moment ago.
     pub(crate) fn ask(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
-        if self.own_addrs.contains(&addr) || self.pending.contains_key(&addr) {
-            return;
+        if self.may_ask(addr, now) {
+            self.begin_asking(addr, now, rng);
         }
-        if self.silent.get(&addr).is_some_and(|hello| hello.until > now) {
-            return;
+    }
+
+    /// Like [`ask`](Self::ask), but with a single Hello.
+    pub(crate) fn ask_once(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
+        if self.may_ask(addr, now) {
+            self.begin_at_try(addr, TRIES - 1, now, rng);
         }
-        self.begin_asking(addr, now, rng);
+    }
+
+    fn may_ask(&self, addr: SocketAddr, now: Time) -> bool {
+        let is_paused = self.silent.get(&addr).is_some_and(|hello| hello.until > now);
+        !self.own_addrs.contains(&addr) && !self.is_asking(addr) && !is_paused
     }
 
     /// Asks a suspected address if it is that of a seed. A seed that has restarted knows no member, and cannot read the

@@ -132,6 +132,7 @@ impl Node {
             DetectorAction::SendProbe { to, probe } => self.send_probe(&to, probe, out),
             DetectorAction::ProbeHost(peer) => self.members.hosts_to_probe.push(peer),
             DetectorAction::GreetIfSeed(addr) => self.contacts.ask_suspected_seed(addr, now, &mut self.rng),
+            DetectorAction::Greet(addr) => self.contacts.ask_once(addr, now, &mut self.rng),
             DetectorAction::Suspect(id) => {
                 if self.roster.set_suspect(id, true) {
                     self.note_sender_absent(now, id);
