@@ -4,15 +4,15 @@
 #
 #     sim/planted.sh [PATCH ...]
 #
-# Each bug takes a build and at most SEEDS random trials (default 200). It is noticed at the first seed that fails, if
-# that seed holds without the bug.
+# Each bug takes a build and at most SEEDS random trials (default 1000, because some bugs show in only one seed of
+# a hundred). It is noticed at the first seed that fails, if that seed holds without the bug.
 # A patch named agents-* is tried with the command `agents`, one named rules-* with the experiment `rule-faults`, one
 # named messages-* with the experiment `messaging`, one named views-* with `fuzz --only overlapping`, and the others with
 # `fuzz`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-seeds="${SEEDS:-200}"
+seeds="${SEEDS:-1000}"
 batch=10
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
