@@ -162,6 +162,19 @@ fn an_entry_that_was_removed_before_its_holder_restored_it_is_not_counted() {
     assert_eq!((all[0].restore(&replica), all[0].entries_len()), (ReplicaAction::Withdraw, 0));
 }
 
+#[test]
+fn a_lease_that_moves_does_not_undo_a_removal_that_its_new_holder_has_not_seen() {
+    let mut all = [agent(1), agent(2)];
+    let mut replica = registered(&mut all[0], "web/1", 7);
+    see(&mut all[1], NodeId(1), &replica);
+    remove(&mut all[0], "web/1", Retention::Brief);
+    set_clocks(&mut all[1].ledger, Duration::from_secs(1));
+    all[1].move_here(&mut replica).unwrap();
+    see(&mut all[1], NodeId(2), &replica);
+    run(&mut all, Duration::from_secs(1));
+    assert!(all[1].current(&id("web/1")).is_none());
+}
+
 /// Lets periods pass in which the ledgers are in touch. Only short steps count for that.
 fn catch_up(ledgers: &mut [AgentLedger]) {
     for _ in 0..4 {
