@@ -21,6 +21,7 @@ const WAVE_KEPT: Duration = Duration::from_secs(600);
 struct Wave {
     first_at: Time,
     last_at: Time,
+    fastest: Duration,
     slowest: Duration,
 }
 
@@ -30,8 +31,11 @@ impl Wave {
         self.last_at.since(self.first_at) < LATE_ANSWERS_APART
     }
 
+    /// Answers that came together although their probes were far apart prove a pause. It ends with them, or else two
+    /// pauses in a row would look like one wave.
     fn is_over(&self, now: Time) -> bool {
-        now.since(self.last_at) >= WAVE_OVER_AFTER
+        let is_proven_pause = self.is_pause() && self.slowest - self.fastest >= LATE_ANSWERS_APART;
+        now.since(self.last_at) >= if is_proven_pause { LATE_ANSWERS_APART } else { WAVE_OVER_AFTER }
     }
 
     fn is_remembered(&self, now: Time) -> bool {
@@ -77,9 +81,11 @@ impl Waves {
             return;
         }
         match self.0.get_mut(&from).map(|link| &mut link.latest).filter(|wave| !wave.is_over(now)) {
-            Some(wave) => (wave.last_at, wave.slowest) = (now, wave.slowest.max(rtt)),
+            Some(wave) => {
+                *wave = Wave { last_at: now, fastest: wave.fastest.min(rtt), slowest: wave.slowest.max(rtt), ..*wave };
+            }
             None => {
-                let latest = Wave { first_at: now, last_at: now, slowest: rtt };
+                let latest = Wave { first_at: now, last_at: now, fastest: rtt, slowest: rtt };
                 self.0.insert(from, LinkWaves { latest, earlier: learned });
             }
         }
@@ -154,5 +160,14 @@ mod tests {
         assert_eq!(patience_ms(&waves, 20), 0);
         add_wave(&mut waves, 30, 4_500, true);
         assert_eq!(patience_ms(&waves, 40), 5_000);
+    }
+
+    #[test]
+    fn two_pauses_in_a_row_are_no_wave() {
+        let mut waves = Waves::default();
+        for (second, rtt_ms) in [(10, 750), (10, 590), (12, 440), (12, 600)] {
+            waves.note_answer(at(second), SLOW, Duration::from_millis(rtt_ms), true);
+        }
+        assert_eq!(patience_ms(&waves, 20), 0);
     }
 }
