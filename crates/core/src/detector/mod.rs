@@ -133,6 +133,8 @@ pub(crate) struct Detector {
     roll_calls: RollCalls,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
+    /// The earliest time for the next probe of [`recover_with`](Self::recover_with).
+    next_recovery_at: Time,
     pub(crate) stalls: StallFigures,
     /// Counters of the detector.
     pub(crate) counters: Counters,
@@ -156,6 +158,7 @@ impl Detector {
             roll_calls: RollCalls::new(now),
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
+            next_recovery_at: now,
             host_probes: HostProbes::default(),
             stalls: StallFigures::new(now),
             counters: Counters::default(),
@@ -332,7 +335,9 @@ impl Detector {
     /// asks it for help. Otherwise the last few members would stay too poor to help each other, and report no dead one.
     fn recover_with(&mut self, now: Time, requester: NodeId, roster: &Roster) {
         let is_successor_silent = roster.successor().is_some_and(|id| self.suspicions.suspects.contains(id));
-        if self.health().is_poor() && is_successor_silent && self.doubt_limit.take(now, requester) {
+        if self.health().is_poor() && is_successor_silent && now >= self.next_recovery_at {
+            // Overloaded members are asked often, and must not add to the load.
+            self.next_recovery_at = now + self.prober.settings.probe_interval;
             self.probe_now(now, requester, roster);
         }
     }
@@ -616,7 +621,7 @@ impl Detector {
             return;
         }
         if entry.state == MemberState::Unreachable {
-            if entry.status.has_ended && !attempt.is_refused {
+            if entry.status.has_ended && !attempt.is_refused && !self.is_failure_limit_reached(now) {
                 self.prober.act(DetectorAction::Greet(entry.peer.addr));
             }
             return;

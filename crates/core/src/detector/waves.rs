@@ -31,11 +31,11 @@ impl Wave {
         self.last_at.since(self.first_at) < LATE_ANSWERS_APART
     }
 
-    /// Answers that came together although their probes were far apart prove a pause. It ends with them, or else two
-    /// pauses in a row would look like one wave.
+    /// Answers that came together although their probes were far apart are a clear pause. It ends with them, or else
+    /// two pauses in a row would look like one wave.
     fn is_over(&self, now: Time) -> bool {
-        let is_proven_pause = self.is_pause() && self.slowest - self.fastest >= LATE_ANSWERS_APART;
-        now.since(self.last_at) >= if is_proven_pause { LATE_ANSWERS_APART } else { WAVE_OVER_AFTER }
+        let is_clear_pause = self.is_pause() && self.slowest - self.fastest >= LATE_ANSWERS_APART;
+        now.since(self.last_at) >= if is_clear_pause { LATE_ANSWERS_APART } else { WAVE_OVER_AFTER }
     }
 
     fn is_remembered(&self, now: Time) -> bool {
