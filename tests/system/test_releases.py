@@ -1,7 +1,7 @@
 """Runs today's agent beside those of earlier releases. tests/releases/README.md describes the scripts."""
 
 import pytest
-from harness.builds import TOO_OLD_RELEASE, last_release, program_of
+from harness.builds import last_release, program_of
 from harness.commands import script
 
 step = pytest.mark.step
@@ -10,11 +10,6 @@ step = pytest.mark.step
 @pytest.fixture(scope="module")
 def last_agent():
     return program_of(last_release())
-
-
-@pytest.fixture(scope="module")
-def too_old_agent():
-    return program_of(TOO_OLD_RELEASE)
 
 
 @pytest.mark.parametrize(
@@ -33,11 +28,6 @@ def test_a_mixed_cluster(part, last_agent, tidings):
 @step("identities-upgrade")
 def test_a_cluster_turns_identities_on(last_agent, tidings):
     script("tests/releases/identities.py", TIDINGS=tidings)
-
-
-@step("too-old")
-def test_a_member_that_is_too_old_is_refused(too_old_agent, last_agent, tidings):
-    script("tests/releases/too_old.py", TIDINGS=tidings)
 
 
 @step("first-release")

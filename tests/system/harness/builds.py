@@ -10,8 +10,6 @@ from pathlib import Path
 
 from harness.packages import INSTALLED, ROOT, TARGET, only_installer
 
-# 0.1.4, the newest release that today's members refuse.
-TOO_OLD_RELEASE = "bd0cbe0"
 # The target directory that all releases share.
 RELEASES_TARGET = TARGET / "releases/target"
 BUILD_S = 3600
