@@ -22,10 +22,12 @@ from _pytest.runner import runtestprotocol
 from harness.agents import KEPT_LOGS, LOG_LINES_SHOWN
 from harness.hosts import LIBC, checked, shell
 from harness.packages import TARGET
+from runner.inputs import foreign_documents
 from runner.selection import step_of
 
 CLONE_NEWNS = 0x20000
 CLONE_NEWPID = 0x20000000
+MS_BIND = 0x1000
 PR_SET_PDEATHSIG = 1
 FAILURE_LOGS = TARGET / "system/logs"
 LOGS_SHOWN_MAX = 8
@@ -84,7 +86,17 @@ def run_test(item: pytest.Item, logs: Path, result: Path) -> None:
     os.environ[KEPT_LOGS] = str(logs)
     os.environ["TMPDIR"] = tempfile.tempdir = str(logs.parent)
     catch_ignored_signals()
+    hide_foreign_documents(item, logs.parent / "placeholder")
     result.write_bytes(pickle.dumps(runtestprotocol(item, log=False)))
+
+
+def hide_foreign_documents(item: pytest.Item, placeholder: Path) -> None:
+    """A test is skipped after a change of these documents, so its result must not depend on them."""
+    placeholder.write_text("This step cannot read this document. Add it to READS in tests/system/runner/inputs.py.\n")
+    # A new time would cause builds.
+    os.utime(placeholder, (0, 0))
+    for document in foreign_documents(item.config.rootpath, step_of(item).name):
+        checked(LIBC.mount(bytes(placeholder), bytes(document), None, MS_BIND, None))
 
 
 def catch_ignored_signals() -> None:

@@ -1,5 +1,7 @@
 """A plugin of pytest that chooses tests by their steps, and orders them."""
 
+from collections.abc import Generator
+
 import pytest
 from runner.steps import KINDS, ONLY_FOR_RELEASE, STEPS, Step
 
@@ -15,8 +17,11 @@ def chosen_steps(config: pytest.Config) -> set[str]:
     names = config.getoption("step")
     # A test that has failed is repeated whatever its step is.
     left_out = set() if config.getoption("release") or config.getoption("lf") else ONLY_FOR_RELEASE
-    if not names:
-        return set(STEPS) - left_out
+    chosen = named_steps(names, left_out) if names else set(STEPS) - left_out
+    return chosen - named_steps(config.getoption("without"), set())
+
+
+def named_steps(names: list[str], left_out: set[str]) -> set[str]:
     chosen = set()
     for name in names:
         if name in STEPS:
@@ -32,6 +37,7 @@ def chosen_steps(config: pytest.Config) -> set[str]:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--step", action="append", metavar="NAME", help="run only this step, or this kind of steps")
+    parser.addoption("--without", action="append", default=[], metavar="NAME", help="leave this step or kind out")
     parser.addoption("--release", action="store_true", help="also the steps that run only before a release")
 
 
@@ -40,15 +46,18 @@ def pytest_configure(config: pytest.Config) -> None:
     chosen_steps(config)
 
 
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None]:
     chosen = chosen_steps(config)
     # By itself, pytest runs everything if no failure is among the chosen tests.
     failed = config.cache.get("cache/lastfailed", {}) if config.getoption("lf") else None
     kept = {item for item in items if step_of(item).name in chosen and (failed is None or item.nodeid in failed)}
-    if config.getoption("setuponly"):
-        kept = set({preparation(item): item for item in items if item in kept}.values())
     config.hook.pytest_deselected(items=[item for item in items if item not in kept])
     items[:] = sorted((item for item in items if item in kept), key=position)
+    # Now -k and the record remove tests, which then need no setup.
+    yield
+    if config.getoption("setuponly"):
+        items[:] = {preparation(item): item for item in items}.values()
 
 
 def preparation(item: pytest.Item) -> tuple[str, ...]:
