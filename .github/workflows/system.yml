@@ -16,41 +16,56 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        kind: [behaviour, build, simulation]
+        # The arguments of .ci/full. Each job takes at most about three hours on two cores, and GitHub allows six.
+        steps:
+          - behaviour
+          - build
+          - compatibility --without=install --without=install-from-source
+          - install install-from-source
+          - simulation --without=planted --without=simulated-services
+          - planted simulated-services
+          - benchmark
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     env:
+      STEPS: ${{ matrix.steps }}
       # Each night, the simulations get new seeds. A repeated run of the workflow keeps its number, and so its seeds.
       FIRST_SEED: ${{ github.run_number }}00000
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
-          # A test builds a program that depends on this repository by its git URL.
+          # The tests build earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      # Debian's own Python, Java and Go are too old.
-      - uses: mamba-org/setup-micromamba@v2
+      # Debian's own Go, Python and Java are too old.
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.27"
+          cache: false
+      - uses: mamba-org/setup-micromamba@v3
         with:
           environment-name: languages
-          create-args: --channel conda-forge python=3.15 pip openjdk=25 maven go=1.27
+          create-args: --channel conda-forge python=3.15 pip openjdk=25 maven
       # The tests need root, namespaces and Debian's packages. Some mount overlays, which needs a volume for /tmp.
       - name: Run the tests in Debian
         run: |
-          echo "to repeat this run: FIRST_SEED=$FIRST_SEED .ci/full --release ${{ matrix.kind }}"
-          docker run --rm --privileged --volume "$PWD:/tidings" --volume /tmp --workdir /tidings --env FIRST_SEED \
-            --volume "$MAMBA_ROOT_PREFIX:$MAMBA_ROOT_PREFIX" --env LANGUAGES="$MAMBA_ROOT_PREFIX/envs/languages" \
-            --volume "$(dirname "$(command -v node)")/..:/node:ro" "rust:$RUSTUP_TOOLCHAIN-bookworm" bash -euc '
-              PATH="/node/bin:$LANGUAGES/bin:$PATH"
+          echo "to repeat this run: FIRST_SEED=$FIRST_SEED .ci/full --release $STEPS"
+          docker run --rm --privileged --volume "$PWD:/tidings" --volume /tmp --workdir /tidings \
+            --env FIRST_SEED --env STEPS --env LANGUAGES="$MAMBA_ROOT_PREFIX/envs/languages" \
+            --volume "$MAMBA_ROOT_PREFIX:$MAMBA_ROOT_PREFIX" --volume "$MAMBA_EXE:/usr/local/bin/micromamba:ro" \
+            --volume "$(dirname "$(command -v node)")/..:/node:ro" --volume "$(go env GOROOT):/usr/local/go:ro" \
+            "rust:$RUSTUP_TOOLCHAIN-bookworm" bash -euc '
+              PATH="/node/bin:/usr/local/go/bin:$LANGUAGES/bin:$PATH"
               apt-get update
               git config --global --add safe.directory "*"
-              .ci/full --release ${{ matrix.kind }}'
-      - uses: actions/upload-artifact@v4
+              .ci/full --release $STEPS'
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
-          name: ${{ matrix.kind }}
+          name: ${{ matrix.steps }}
           path: |
             target/system/results.xml
             target/system/setup.log
@@ -60,13 +75,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
       - name: Run each fuzz target for two minutes
         run: SECONDS_EACH=120 .ci/fuzz
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: fuzz
