@@ -165,7 +165,8 @@ fn members(all: &[Value]) -> Value {
 fn instance(id: &str, weight: u32, is_healthy: bool) -> Value {
     let status = if is_healthy { "passing" } else { "critical" };
     let mut instance = json!({
-        "member": "b", "member_id": "b", "member_state": "reachable", "healthy": is_healthy, "evidence_ms": 5,
+        "member": "b", "member_id": "b", "member_state": "reachable", "healthy": is_healthy,
+        "gets_calls": is_healthy, "evidence_ms": 5,
         "record": {
             "service": "web", "id": id, "address": { "host": "10.0.0.7", "port": 80 }, "weight": weight,
             "status": { "state": status }, "registered_at": 1,

@@ -88,8 +88,7 @@ impl WarningLimiter {
             Warning::DuplicateName { .. } => 3,
             Warning::Cloned { .. } => 4,
             Warning::ForgedRecord { .. } => 6,
-            Warning::MemberTooOld { .. } => 7,
-            Warning::ReachesItself { .. } => 8,
+            Warning::ReachesItself { .. } => 7,
             Warning::NoSeedAnswers { .. } | Warning::OlderThanPeers { .. } | Warning::IdReplaced { .. } => 5,
         };
         let about = (kind, from);

@@ -36,10 +36,8 @@ pub struct InstanceJson {
     /// one is left. Otherwise absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
-    /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. In `/v2/view` of
-    /// 0.1.6 it is absent if it equals `healthy` and the instance is not kept.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub gets_calls: Option<bool>,
+    /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy.
+    pub gets_calls: bool,
     /// Present if the service has a weight that is a fraction: the weight in whole numbers of the same ratio. Balance
     /// by it, and otherwise by the weight of the record.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -41,9 +41,7 @@ pub struct MeasurementJson {
     pub stalls: StallsJson,
     /// The agent's protocol settings by name: time spans with their units, and counts.
     pub tuning: BTreeMap<Cow<'static, str>, MeasuredSettingJson>,
-    /// Absent at an agent of 0.1.6.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub workload: Option<WorkloadJson>,
+    pub workload: WorkloadJson,
 }
 
 /// The instances of the whole cluster, and what became of them during a measurement.

@@ -36,7 +36,7 @@ pub struct MemberJson {
     pub ended: bool,
     /// Whether this is the agent's own member.
     pub is_self: bool,
-    /// Whether the member is an agent, and no program. Absent if it is not, or if it runs 0.1.6.
+    /// Whether the member is an agent, and no program. Absent if it is not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_agent: bool,
     /// How long ago the agent last heard from the member directly, in milliseconds; absent for the agent's own member,

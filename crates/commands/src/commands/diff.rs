@@ -142,8 +142,6 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
                 fields.remove("unhealthy_reason");
                 fields.insert("healthy".to_owned(), true.into());
             }
-            // An agent of 0.1.6 repeats `unhealthy_reason` under this key.
-            fields.remove("out");
         }
         ((name.unwrap_or_default(), text(row, "/member_id")), lasting)
     });
@@ -176,12 +174,6 @@ mod tests {
         assert_eq!(kinds(view("2", 2)), ["instance", "decisions"]);
         assert_eq!(kinds(view("2", 1)), ["decisions"]);
         assert!(kinds(view("1", 1)).is_empty());
-    }
-
-    #[test]
-    fn the_keys_in_which_an_agent_of_0_1_6_differs_are_no_difference() {
-        let view = |key: &str, value: Value| json!({ "instances": [{ "member_id": "a", "record": { "id": "web" }, key: value }] });
-        assert!(differences(&view("out", json!("critical")), &view("gets_calls", json!(false))).is_empty());
     }
 
     #[test]

@@ -110,7 +110,7 @@ impl Loss {
 }
 
 fn gets_calls(one: &&InstanceJson) -> bool {
-    one.gets_calls.unwrap_or(one.healthy) && one.record.weight > 0
+    one.gets_calls && one.record.weight > 0
 }
 
 async fn instances_of(

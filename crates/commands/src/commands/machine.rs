@@ -110,7 +110,7 @@ pub(super) async fn warn_of_rest(api: &AgentClient, has_begun: bool) {
     let found = async { instances_beside(api, &api.read::<AgentJson>("/v2/agent").await?.member).await };
     match found.await {
         Ok(mut instances) if has_begun => {
-            instances.retain(|one| one.gets_calls.unwrap_or(one.healthy));
+            instances.retain(|one| one.gets_calls);
             warn("these still get calls on this machine", &instances, "tidings maint on --machine takes them out too");
         }
         Ok(mut instances) => {

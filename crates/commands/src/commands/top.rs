@@ -400,7 +400,7 @@ mod tests {
         let service =
             json!({ "service": "web", "healthy": 1, "called": 1, "instances": 1, "tags": [], "versions": [] });
         let instance = json!({
-            "member": "b", "member_id": "b", "member_state": "down", "healthy": true,
+            "member": "b", "member_id": "b", "member_state": "down", "healthy": true, "gets_calls": true,
             "record": { "service": "web", "id": "w\u{1b}1", "address": { "host": "10.0.0.7", "port": 80 } },
         });
         TopScreen::new(AgentAnswers {

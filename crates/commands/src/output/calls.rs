@@ -20,7 +20,7 @@ impl InstanceCalls {
 
     /// The verdict that an agent has sent.
     pub fn of_json(one: &InstanceJson) -> Self {
-        let verdict = match one.gets_calls.unwrap_or(one.healthy) {
+        let verdict = match one.gets_calls {
             true if one.healthy => CallVerdict::Healthy,
             true => CallVerdict::LastResort,
             false if one.kept => CallVerdict::Reserve,

@@ -107,23 +107,13 @@ pub enum Warning {
         /// The epoch that this member has now.
         taken: Epoch,
     },
-    /// Other members have admitted a member that this one would refuse as too old. It stays a member, but messages,
-    /// queries and shared instances may not work with it.
-    #[error("the member {name:?} at {addr} {TOO_OLD}; {UPGRADE_ADVICE}")]
-    MemberTooOld {
-        /// The name of the old member.
-        name: Arc<str>,
-        /// The address of the old member.
-        addr: SocketAddr,
-    },
 }
-
-const TOO_OLD: &str = "runs tidings 0.1.4 or older, which is too old for this release";
-const UPGRADE_ADVICE: &str = "upgrade that member to 0.1.6 first, as docs/reference/upgrade-notes.md describes";
 
 fn wire_mismatch(theirs: (u8, u8), ours: (u8, u8)) -> String {
     if (WIRE_OLDEST..WIRE_REQUIRED).contains(&theirs.1) {
-        format!("{TOO_OLD}, and is refused; {UPGRADE_ADVICE}")
+        "runs a release of tidings that is too old, and is refused; upgrade that member in steps, as \
+         docs/reference/upgrade-notes.md describes"
+            .to_owned()
     } else {
         format!("speaks wire versions {theirs:?}, we speak {ours:?}")
     }

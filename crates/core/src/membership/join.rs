@@ -55,8 +55,6 @@ struct PendingHello {
     /// answer belongs.
     only_asked_at: Option<Time>,
     was_asked: bool,
-    /// Whether another member lists a member at the address.
-    is_reported: bool,
 }
 
 /// A question that was not answered in time.
@@ -300,7 +298,6 @@ impl Contacts {
             next: now,
             only_asked_at: None,
             was_asked: false,
-            is_reported: false,
         };
         self.pending.entry(addr).or_insert_with(asked);
     }
@@ -316,18 +313,6 @@ impl Contacts {
     /// Whether an address is being asked.
     pub(crate) fn is_asking(&self, addr: SocketAddr) -> bool {
         self.pending.contains_key(&addr)
-    }
-
-    /// Notes that another member lists a member at an address that is being asked.
-    pub(crate) fn note_reported(&mut self, addr: SocketAddr) {
-        if let Some(asked) = self.pending.get_mut(&addr) {
-            asked.is_reported = true;
-        }
-    }
-
-    /// Whether an address is being asked, and another member lists a member there.
-    pub(crate) fn is_reported(&self, addr: SocketAddr) -> bool {
-        self.pending.get(&addr).is_some_and(|asked| asked.is_reported)
     }
 
     /// Takes the answer of an address. Returns `None` if this member did not ask the question.

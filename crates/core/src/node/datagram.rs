@@ -279,7 +279,7 @@ impl Node {
             self.counters.hellos_limited += 1;
             return Err(InputError::NotAccepted("too many hellos"));
         }
-        self.refuse_if_too_old(now, from, header, &hello, out)?;
+        self.refuse_if_too_old(now, from, &hello, out)?;
         if header.sender == self.config.id && !header.is_from(&self.peer()) {
             let rival = Peer { addr: from, ..hello.peer(header) };
             let me = self.peer();
@@ -315,15 +315,12 @@ impl Node {
         out: &mut Outbox,
     ) -> Result<(), InputError> {
         let hello = self.read_hello(body)?;
-        let is_reported = self.contacts.is_reported(from);
         let Some(HelloAnswer { rtt }) = self.contacts.take_answer(from, hello.cookie, now) else {
             self.counters.hello_answers_unexpected += 1;
             return Err(InputError::NotAccepted("an answer without a question"));
         };
         self.counters.hellos_answered += 1;
-        if !is_reported {
-            self.refuse_if_too_old(now, from, header, &hello, out)?;
-        }
+        self.refuse_if_too_old(now, from, &hello, out)?;
         if hello.addr != from {
             self.contacts.note_alias(from);
         }
@@ -358,17 +355,15 @@ impl Node {
         Ok(())
     }
 
-    /// Refuses the sender of a Hello or of its answer if it is too old, unless the cluster has admitted it already. If
-    /// only some members listed it, their views would differ for ever.
+    /// Refuses the sender of a Hello or of its answer if it is too old.
     fn refuse_if_too_old(
         &mut self,
         now: Time,
         from: SocketAddr,
-        header: &Header,
         hello: &Hello,
         out: &mut Outbox,
     ) -> Result<(), InputError> {
-        if hello.wire.1 >= WIRE_REQUIRED || self.nonce_of(header.sender) == Some(header.nonce) {
+        if hello.wire.1 >= WIRE_REQUIRED {
             return Ok(());
         }
         self.counters.other_version += 1;

@@ -449,8 +449,10 @@ fn the_parts_for_identities_are_as_released() {
     PairKeys::new(&keys, receiver.public()).seal(crate::time::Time::from_nanos(258), &mut datagram);
     vectors.note("the same as a private datagram", &datagram);
 
-    vectors.note("credential of a member that reads parts of rules", &credential.encode().unwrap());
-    assert_eq!(CredentialRecord::decode(&credential.encode().unwrap()), Ok(credential));
+    // 0.2.0 sends this field 2, which says nothing.
+    let with_field_2 = [&credential.encode().unwrap()[..], &[2, 1, 1]].concat();
+    vectors.note("credential of a member that reads parts of rules", &with_field_2);
+    assert_eq!(CredentialRecord::decode(&with_field_2), Ok(credential));
     let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("shop"), &peer(), 9));
     builder.rule_parts_wanted(&RulePartsWanted { hash: 7, indexes: vec![0, 300] }).unwrap();
     builder.rule_part(&RulePart { hash: 7, index: 0, count: 1, bytes: encoded_rules }).unwrap();

@@ -68,8 +68,6 @@ impl CredentialRecord {
     pub(crate) fn encode(&self) -> Result<Bytes, WireError> {
         let mut fields = FieldsWriter::new(KIND_CREDENTIAL);
         fields.add(1, self)?;
-        // Without this field, a member of 0.1.6 would fetch the rules of this one over a stream.
-        fields.add(2, &true)?;
         fields.finish()
     }
 

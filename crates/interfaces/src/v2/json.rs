@@ -95,7 +95,7 @@ pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> Ins
         healthy: offered.is_healthy(),
         unhealthy_reason: unhealthy_reason(offered),
         kept: offered.is_kept(),
-        gets_calls: Some(listed.gets_calls),
+        gets_calls: listed.gets_calls,
         scaled_weight: offered.instance.unscaled_weight().map(|_| offered.instance.weight),
         inherited_zone: (offered.instance.zone.is_none() && !zone.is_empty()).then(|| zone.to_owned()),
         entry_zone: is_entry(&offered.instance).then(|| zone.to_owned()),

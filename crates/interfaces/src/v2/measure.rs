@@ -75,7 +75,7 @@ pub(super) async fn measure(
         probed: probed.collect(),
         stalls: stalls_json(&measured.stalls),
         tuning: tuning_json(&measured.tuning),
-        workload: Some(workload),
+        workload,
     }))
 }
 

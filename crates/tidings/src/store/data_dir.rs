@@ -49,7 +49,7 @@ pub struct SavedStart {
 /// What a member saves of its own address.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct SavedAddress {
-    /// The address that the next start prefers. 0.1.6 reads only this field.
+    /// The address that the next start prefers.
     #[serde(rename = "address")]
     pub preferred: Option<SocketAddr>,
     /// Whether a member on another machine has reached this one there. If not, it was stated, or 0.1.6 has saved it.

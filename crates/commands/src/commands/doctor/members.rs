@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use tidings_core::membership::MemberState;
-use tidings_core::wire::WIRE_REQUIRED;
 
 use super::decisions::DecisionComparison;
 use super::{DoctorReport, Grade, NAMED_MAX, named};
@@ -11,7 +10,7 @@ use crate::commands::keys::missing_keys_notice;
 use crate::commands::settings::ProtocolValues;
 use crate::commands::show::member_state;
 use crate::commands::troubles::{address_trouble, size_trouble};
-use crate::commands::versions;
+use crate::commands::versions::{self, OLDEST_SUPPORTED};
 use tidings_agent_runtime::v2::{AgreementJson, KeysJson, MembersJson, RttsJson};
 
 /// Longest round-trip time, in microseconds, that is not reported. Crashes should be detected within about a second,
@@ -116,14 +115,14 @@ pub(super) fn about_versions(report: &mut DoctorReport, members: &MembersJson) {
     let newest = members.iter().map(|member| member.wire[1]).min().unwrap_or_default();
     let older: Vec<_> =
         by_release.iter().map(|((_, release), names)| format!("{release} ({})", named(names))).collect();
+    let too_old = members.iter().filter(|member| versions::is_unsupported(&member.software));
+    let too_old: Vec<String> = too_old.map(|member| member.member.to_string()).collect();
     if oldest > newest {
         let found = format!("wire versions do not overlap: some need {oldest}, some speak only up to {newest}");
         report.say(Grade::Wrong, "versions", found, "upgrade the older ones, in steps");
-    } else if newest < WIRE_REQUIRED {
-        let too_old = members.iter().filter(|member| member.wire[1] < WIRE_REQUIRED);
-        let names: Vec<String> = too_old.map(|member| member.member.to_string()).collect();
-        let found = format!("too old for messages, queries and shared instances: {}", named(&names));
-        report.say(Grade::Wrong, "versions", found, "upgrade these members to 0.1.6 first");
+    } else if !too_old.is_empty() {
+        let found = format!("too old to run beside this release: {}", named(&too_old));
+        report.say(Grade::Wrong, "versions", found, format!("upgrade these members to {OLDEST_SUPPORTED} first"));
     } else if !older.is_empty() {
         let found = format!("mixed: older than {latest} are {}", named(&older));
         report.say(Grade::Warn, "versions", found, "fine during an upgrade; end it by upgrading these members");

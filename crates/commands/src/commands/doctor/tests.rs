@@ -93,19 +93,19 @@ fn wire_versions_that_do_not_overlap_are_wrong_and_mixed_software_warns() {
     assert_eq!(look(vec![member("1", [1, 4]), member("1", [1, 4])]), "ok");
     assert_eq!(look(vec![member("1", [1, 4]), member("2", [1, 5])]), "warn");
     assert_eq!(look(vec![member("1", [1, 4]), member("3", [5, 6])]), "wrong");
-    assert_eq!(look(vec![member("0.1.4", [1, 3]), member("0.2.0", [1, 4])]), "wrong");
+    assert_eq!(look(vec![member("0.1.6", [1, 4]), member("0.2.0", [1, 4])]), "wrong");
 }
 
 #[test]
 fn members_of_older_releases_are_named_with_their_release() {
     let member = |name: &str, software: &str| json!({ "member": name, "state": "reachable", "software": software });
     let look = |members: &[Value]| found(|report| about_versions(report, &list(members))).swap_remove(0);
-    let (a, b) = (member("a", "0.1.6"), member("b", "0.2.0"));
+    let (a, b) = (member("a", "0.2.0"), member("b", "0.3.0"));
     let (grade, told) = look(&[a.clone(), b.clone()]);
-    assert!(grade == "warn" && told.contains("older than 0.2.0 are 0.1.6 (a)"), "{told}");
-    let (_, told) = look(&[member("d", "0.2.10"), b.clone(), member("c", "0.2.3"), a]);
-    assert!(told.contains("older than 0.2.10 are 0.1.6 (a), 0.2.0 (b), 0.2.3 (c)"), "{told}");
-    assert!(look(&[b]).1.contains("all reachable members run 0.2.0"));
+    assert!(grade == "warn" && told.contains("older than 0.3.0 are 0.2.0 (a)"), "{told}");
+    let (_, told) = look(&[member("d", "0.3.10"), b.clone(), member("c", "0.3.3"), a]);
+    assert!(told.contains("older than 0.3.10 are 0.2.0 (a), 0.3.0 (b), 0.3.3 (c)"), "{told}");
+    assert!(look(&[b]).1.contains("all reachable members run 0.3.0"));
 }
 
 // The advice is a command to paste, and `explain` refuses `--namespace`.

@@ -21,6 +21,9 @@ fn alone() -> Value {
         "zones": [{ "zone": "", "members": 1 }], "zones_left_out": 0, "probed": [],
         "stalls": { "observed_ms": 40, "min_ms": 60, "sleep_ms": 0, "classes": [] },
         "tuning": { "probe_interval": "300ms", "probe_timeout": "80ms", "probe_attempts": 3 },
+        "workload": {
+            "instances": 0, "record_bytes": 0, "observed_ms": 1_000, "changes": 0, "registrations": 0, "withdrawals": 0,
+        },
     })
 }
 

@@ -22,10 +22,7 @@ const ALL_METADATA_BYTES_MAX: u64 = 16 << 20;
 const CHANGES_MAX: f64 = 600_000.0;
 
 pub(super) fn write(text: &mut ScenarioText, measured: &MeasurementJson) {
-    let Some(workload) = &measured.workload else {
-        return text.comment("UNKNOWN: the instances, which this agent does not measure. Add them to `[workload]`.");
-    };
-    let WorkloadJson { instances, record_bytes, observed_ms, changes, registrations, withdrawals } = *workload;
+    let WorkloadJson { instances, record_bytes, observed_ms, changes, registrations, withdrawals } = measured.workload;
     let (members, seconds) = (measured.members.max(1) as u64, observed_ms as f64 / 1e3);
     text.comment(&format!(
         "The cluster has {}. In {} s there were {}, {} and {}. Rarer ones need a longer --for. UNKNOWN: values, \

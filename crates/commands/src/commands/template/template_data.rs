@@ -185,7 +185,7 @@ fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<Templ
         weight: listed.scaled_weight.unwrap_or(record.weight).into(),
         healthy: listed.healthy,
         kept: listed.kept,
-        gets_calls: listed.gets_calls.unwrap_or(listed.healthy),
+        gets_calls: listed.gets_calls,
         status: record.status.as_str().to_owned(),
         unhealthy_reason: listed.unhealthy_reason.clone().unwrap_or_default(),
         zone: zone.unwrap_or_default().to_owned(),
@@ -240,6 +240,7 @@ pub(super) mod tests {
             let place = if is_listing { &mut listed } else { &mut listed["record"] };
             place[name] = value.clone();
         }
+        listed["gets_calls"] = more.get("gets_calls").unwrap_or(&listed["healthy"]).clone();
         listed
     }
 
@@ -270,7 +271,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn an_instance_is_called_if_the_agent_says_so_or_else_if_it_is_healthy() {
+    fn an_instance_is_called_if_the_agent_says_so() {
         let kept = |gets_calls: bool| json!({ "healthy": false, "kept": true, "gets_calls": gets_calls });
         let gone = json!({ "healthy": false, "unhealthy_reason": "critical" });
         let all = [

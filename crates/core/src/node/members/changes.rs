@@ -119,7 +119,6 @@ impl Node {
             // Nothing suggests that it has ended, and it gets no calls from here until it answers.
             self.contacts.ask_without_backoff(peer.addr, now, &mut self.rng);
         }
-        self.contacts.note_reported(peer.addr);
     }
 
     /// Whether a member is not present, or was away until a short while ago. A member that this one found when it

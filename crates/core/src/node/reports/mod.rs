@@ -23,7 +23,6 @@ use crate::records::{Key, MemberRecord, PackedInstance, RecordContent};
 use crate::sorted_map::{SortedMap, SortedSet};
 use crate::time::Time;
 use crate::wire::Record;
-use crate::wire::WIRE_REQUIRED;
 use batches::ReportBatches;
 
 /// What the program was told last, and what it has yet to be told.
@@ -197,10 +196,6 @@ impl Node {
             self.own.joining.remove_namesake(id);
         }
         let Some(member) = self.roster.set_reported(id, record) else { return };
-        if is_new && member.wire.1 < WIRE_REQUIRED {
-            let addr = member.peer.addr;
-            self.warn(now, addr, Warning::MemberTooOld { name: Arc::clone(&member.name), addr }, out);
-        }
         out.events.push(if is_new { Event::MemberUp(member) } else { Event::MemberChanged(member) });
         for instance in self.table.live(id).filter_map(|(_, _, held)| held.instance()) {
             if self.reports.take_unreported(id, instance.id()) || !was_present {

@@ -77,7 +77,7 @@ impl Rank {
     }
 
     /// Gives a replica this rank, after its [`Instance::registered_at`] is set. That time follows the rank, as the
-    /// *holder's mark*. Without the mark, an agent of 0.1.6 assumes that the holder reads no statements.
+    /// *holder's mark*. Without the mark, other agents assume that the holder reads no statements.
     pub fn write(self, instance: &mut Instance) {
         instance.meta.insert(RANK.into(), format!("{self}/{:x}", instance.registered_at).into());
     }

@@ -5,5 +5,4 @@ mod fixture;
 mod hostile;
 mod modes;
 mod rules;
-mod too_old;
 mod topics;

@@ -84,12 +84,8 @@ final class MemberClient {
     /** What has gone wrong, and what the user can do. */
     String explain(Exception error) {
         if (error instanceof StatusException answer) {
-            String remedy = switch (answer.status) {
-                case 401 -> "; check tidings.http-token or .http-token-file; the scope register is enough";
-                case 404 -> "; the starter needs an agent of 0.1.6 or newer";
-                default -> "";
-            };
-            return address + " answers with " + answer.getMessage() + remedy;
+            String remedy = "; check tidings.http-token or .http-token-file; the scope register is enough";
+            return address + " answers with " + answer.getMessage() + (answer.status == 401 ? remedy : "");
         }
         if (error instanceof TidingsProperties.TokenException) {
             return error.getMessage();
