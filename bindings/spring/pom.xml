@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>tidings</groupId>
   <artifactId>tidings-spring</artifactId>
-  <version>0.2.0</version>
+  <version>0.3.0</version>
   <packaging>pom</packaging>
   <description>Registers a Spring Boot application with tidings, and lets it call services by name.</description>
 

@@ -55,7 +55,7 @@ spec:
               app: tidings-importer
       containers:
         - name: tidings
-          image: tidings:0.2.0
+          image: tidings:0.3.0
           command: [/usr/bin/tidings, node]
           env:
             - name: TIDINGS_DEFAULT_OUTPUT

@@ -19,7 +19,7 @@ spec:
       terminationGracePeriodSeconds: 40
       initContainers:
         - name: tidings
-          image: tidings:0.2.0
+          image: tidings:0.3.0
           # This makes it a sidecar: it continues to run beside the containers of the pod.
           restartPolicy: Always
           command: [/usr/bin/tidings, node]

@@ -4,7 +4,7 @@
   <parent>
     <groupId>tidings</groupId>
     <artifactId>tidings-spring</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0</version>
   </parent>
   <artifactId>tidings-spring-boot3-starter</artifactId>
 </project>

@@ -114,7 +114,7 @@ mkdir "$work/shared"
 # The files of contrib/release.sh, with the command under test.
 dist="$work/shared/dist"
 mkdir "$dist"
-install "$tidings" "$dist/tidings-0.2.0-x86_64-linux"
+install "$tidings" "$dist/tidings-0.3.0-x86_64-linux"
 "$here/package.sh" "$tidings" "$dist"
 ip link add bridge0 type bridge
 ip link set bridge0 up
@@ -393,7 +393,7 @@ chown 65532:65532 "$work/image/data/var/lib/tidings"
 tar --create --dereference --absolute-names --transform "s,$work/image/tidings,/usr/bin/tidings," \
     --transform "s,$work/image/data,," "$work/image/data" "$work/image/tidings" \
     $(libraries_of "$tidings") |
-    podman import --change 'ENTRYPOINT ["/usr/bin/tidings"]' --change 'USER 65532' - tidings:0.2.0
+    podman import --change 'ENTRYPOINT ["/usr/bin/tidings"]' --change 'USER 65532' - tidings:0.3.0
 tar --create --dereference --absolute-names /usr/bin/python3 /usr/lib/python3.* \
     $(libraries_of /usr/bin/python3 "$tidings") |
     podman import - python:3-slim
@@ -412,7 +412,7 @@ if finds_web; then echo "FAILED: web is still there" >&2; exit 1; fi
 docker rm --force agent >/dev/null
 docker volume rm tidings >/dev/null
 mkdir dist
-docker save --quiet --output dist/tidings-0.2.0-x86_64-image.tar tidings:0.2.0
+docker save --quiet --output dist/tidings-0.3.0-x86_64-image.tar tidings:0.3.0
 eval "$(block install 'Container image')" >/dev/null &
 for _ in $(seq 100); do "$tidings" members >/dev/null 2>&1 && break; sleep 0.2; done
 "$tidings" members
