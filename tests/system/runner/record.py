@@ -60,7 +60,8 @@ class Recorder:
             if reason:
                 self._items[item.nodeid] = item
         self._config.hook.pytest_deselected(items=[item for item in items if item.nodeid not in self._items])
-        items[:] = self._items.values()
+        # Or else pytest would list them above the plan.
+        items[:] = [] if self._config.option.plan else self._items.values()
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         item = self._items.get(report.nodeid)
@@ -76,7 +77,7 @@ class Recorder:
             append(report.nodeid, " ".join(self._inputs.fingerprint(step_of(item), file_of(item))))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        if not self._config.option.plan or session.exitstatus not in (ExitCode.OK, ExitCode.NO_TESTS_COLLECTED):
+        if not self._config.option.plan or session.exitstatus != ExitCode.NO_TESTS_COLLECTED:
             return
         if not self._plan:
             print("no test is chosen")
@@ -89,7 +90,7 @@ class Recorder:
         print(f"{steps} of {len(self._plan)} steps to run, with {len(self._items)} tests")
         if not steps:
             print("all chosen tests have passed with these inputs; --again repeats them")
-            session.exitstatus = ALL_PASSED
+        session.exitstatus = ExitCode.OK if steps else ALL_PASSED
 
     def _reason_to_run(self, item: pytest.Item) -> str:
         """Empty if the test is skipped."""
