@@ -23,7 +23,6 @@ until the last member has reported it.
 import argparse
 import json
 import math
-import os
 import random
 import re
 import signal
@@ -41,7 +40,7 @@ from typing import Literal
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
 
-from harness.agents import Agent
+from harness.agents import Agent, run_ahead
 from harness.hosts import only_loopback, shell
 from harness.waiting import until
 
@@ -250,14 +249,6 @@ def inject(faults: list[Fault], cluster: Cluster, began: float) -> None:
     for at, act, fault in sorted(steps, key=lambda step: step[0]):
         time.sleep(max(0.0, began + at - time.time()))
         act(fault)
-
-
-def run_ahead() -> None:
-    """Lets this process and its children run before all others, so that only the planned pauses happen."""
-    try:
-        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
-    except PermissionError:
-        print("not allowed to run ahead: other work on this machine can pause the members too", file=sys.stderr)
 
 
 def measure(options: argparse.Namespace) -> bool:

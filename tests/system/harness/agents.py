@@ -99,6 +99,9 @@ class Process(subprocess.Popen[bytes]):
     def resume(self) -> None:
         self.send_signal(signal.SIGCONT)
 
+    def resident_kib(self) -> int:
+        return int(re.findall(r"VmRSS:\s+(\d+)", Path(f"/proc/{self.pid}/status").read_text())[0])
+
     def log(self) -> str:
         return self.log_file.read_text(errors="replace")
 
@@ -109,6 +112,14 @@ def keep_for_pytest(log: Path) -> None:
         # A restarted program has its link already, and a log on another file system is not temporary.
         with contextlib.suppress(OSError):
             os.link(log, Path(os.environ[KEPT_LOGS], f"{log.stem}-{log.stat().st_ino}{log.suffix}"))
+
+
+def run_ahead() -> None:
+    """Lets this process and its children run before all others, as `chrt -f 1` does, if that is allowed."""
+    try:
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+    except PermissionError:
+        print("not allowed to run ahead: other work on this machine can pause the members too", file=sys.stderr)
 
 
 def node_command(program: str | Path, name: str, *options: str) -> list[str]:
@@ -161,6 +172,9 @@ class Agent(Process):
     def register(self, service: str, name: str, host: str = "127.0.0.1", port: int = 80, **more: object) -> None:
         instance = {"service": service, "id": name, "address": {"host": host, "port": port}, **more}
         self.call("/v2/registrations", "POST", instance)
+
+    def stats(self) -> dict[str, int]:
+        return dict(self.call("/v2/stats")["stats"])
 
     def events(self, *kinds: str) -> list[dict[str, Any]]:
         """All events of these kinds so far."""

@@ -45,13 +45,13 @@ class Machine(contextlib.ExitStack):
         log = self.folder / f"{name}.log"
         return self.enter_context(Agent(program or self.tidings, name, *options, log=log, cwd=self.folder, **settings))
 
-    def start_agent(self, number: int, *options: str, program: str | None = None) -> Agent:
+    def start_agent(self, number: int, *options: str, program: str | None = None, is_observed: bool = False) -> Agent:
         """Starts an agent with a data directory, and waits until it is ready. All others join the agent 0."""
         name = f"agent-{number}"
         bind = {"TIDINGS_BIND": f"127.0.0.1:{GOSSIP_PORT + number}"}
         join = ["--join", f"127.0.0.1:{GOSSIP_PORT}"] if number else []
         words = ["--cluster", "dev", "--data-dir", name, *join, *options]
-        agent = self.launch(name, *words, program=program, env=bind, port=HTTP_PORT + number)
+        agent = self.launch(name, *words, program=program, env=bind, port=HTTP_PORT + number, is_observed=is_observed)
         agent.wait_until_ready()
         return agent
 
