@@ -198,11 +198,14 @@ def load(program: str, service_count: int) -> tuple[float, float]:
         for service in services:
             register(1, service)
         wait_for_passing(0, services[-1], 1)
+        idle_kib = agents[0].resident_kib()
         waiting = [WaitingClient(services[number % service_count]) for number in range(CLIENTS)]
         clients = {client.socket.fileno(): client for client in waiting}
         for descriptor in clients:
             poller.register(descriptor, select.EPOLLIN)
         serve_clients(clients, poller, 1)
+        client_kib = (agents[0].resident_kib() - idle_kib) / CLIENTS
+        print(f"{program}, {service_count} services: {client_kib:.0f} KiB for each waiting client", file=sys.stderr)
         # In a process of its own, so that busy clients do not slow the changes down.
         writer = multiprocessing.Process(target=change_in_turn, args=(services,))
         before = processor_s(agents[0])
