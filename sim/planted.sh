@@ -7,8 +7,8 @@
 # Each bug takes a build and at most SEEDS random trials (default 1000, because some bugs show in only one seed of
 # a hundred). It is noticed at the first seed that fails, if that seed holds without the bug.
 # A patch named agents-* is tried with the command `agents`, one named rules-* with the experiment `rule-faults`, one
-# named messages-* with the experiment `messaging`, one named views-* with `fuzz --only overlapping`, and the others with
-# `fuzz`.
+# named messages-* with the experiment `messaging`, one named views-* with `fuzz --only overlapping`, one named
+# baseline-* with `baseline` for a few scenarios, and the others with `fuzz`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -41,6 +41,11 @@ first_failure() {
     for ((from = 1; from <= seeds; from += batch)); do
         last=$((from + batch - 1))
         words=("${trial[@]}" --from "$from" --seeds "$batch")
+        if [[ "$1" == baseline* ]]; then
+            # Its seeds are fixed, so there is one batch.
+            ((from == 1)) || return 0
+            words=(baseline repeated-crashes steady-changes)
+        fi
         if ! said="$("$CARGO_TARGET_DIR/sim/tidings-sim" "${words[@]}" 2>/dev/null)"; then
             if ! "$work/without-bugs" "${words[@]}" >/dev/null; then
                 echo "  this fails without any bug too: tidings-sim ${words[*]}" >&2

@@ -10,6 +10,7 @@
 //! | [`scenario`] | the format of scenario files, and the library of them |
 //! | [`run`] | one run of a scenario, with its failures and figures |
 //! | [`figures`] | what each figure means, and the statistics of several runs |
+//! | [`baseline`] | medians of the times and the traffic in the library, compared with stored ones |
 //! | [`sweep`] | runs over a grid of settings |
 //! | [`tune`] | the search for the heartbeat interval and the timeout |
 //! | [`fuzz`] | random scenarios, and the reduction of failing ones |
@@ -21,6 +22,7 @@
 //! | [`text_file`] | reading the files that a user names |
 
 pub mod agents;
+pub mod baseline;
 pub mod experiment;
 pub mod figures;
 pub mod fuzz;

@@ -240,6 +240,7 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
         lasts: Span::from_secs(secs),
         known_to_fail: None,
         drawn: true,
+        baseline: None,
         topology: Topology {
             nodes,
             seeds: rng.random_range(1..=3).min(nodes),
@@ -536,8 +537,7 @@ mod tests {
         // With a time limit of zero the scenario always fails, so everything else can be removed.
         let mut scenario = draw(3, &[]);
         scenario.settle.within = Span::default();
-        scenario.expect =
-            vec![crate::scenario::Expect { figure: "heal_ms".to_owned(), at_most: Some(-1.0), at_least: None }];
+        scenario.expect = vec![crate::scenario::Expect::at_most("heal_ms", -1.0)];
         let (small, outcome) = shrink(&scenario, 3);
         assert!(!outcome.is_pass());
         assert!(small.timeline.is_empty() && small.topology.nodes < NODES_MAX, "{}", small.to_toml());

@@ -39,7 +39,7 @@ use crate::figures::glossary;
 use crate::figures::pooled::FigureBasis;
 use crate::scenario::timeline::Step;
 use crate::scenario::units::Span;
-use crate::scenario::{ModeName, Scenario};
+use crate::scenario::{Expect, ModeName, Scenario};
 use crate::world::World;
 use crate::world::check;
 use calls::CallMeter;
@@ -546,24 +546,23 @@ impl<'a> Runner<'a> {
                 continue;
             };
             if let Some(at_most) = expect.at_most.filter(|at_most| value > *at_most) {
-                self.failures.push(missed_limit(&expect.figure, "at most", at_most, value));
+                self.failures.push(missed_limit(expect, "at most", at_most, value));
             }
             if let Some(at_least) = expect.at_least.filter(|at_least| value < *at_least) {
-                self.failures.push(missed_limit(&expect.figure, "at least", at_least, value));
+                self.failures.push(missed_limit(expect, "at least", at_least, value));
             }
         }
     }
 }
 
-fn missed_limit(figure: &str, bound: &str, limit: f64, value: f64) -> String {
+fn missed_limit(expect: &Expect, bound: &str, limit: f64, value: f64) -> String {
+    let figure = &expect.figure;
+    let promise = expect.promise.as_ref().map(|promise| format!(" (promise: {promise})")).unwrap_or_default();
     if !figure.contains("_share") {
-        return format!("{figure} must be {bound} {limit}, not {value:.2}");
+        return format!("{figure} must be {bound} {limit}, not {value:.2}{promise}");
     }
-    format!(
-        "{figure} must be {bound} {}, not {}",
-        glossary::with_unit(figure, limit),
-        glossary::with_unit(figure, value)
-    )
+    let [limit, value] = [limit, value].map(|share| glossary::with_unit(figure, share));
+    format!("{figure} must be {bound} {limit}, not {value}{promise}")
 }
 
 #[cfg(test)]

@@ -242,7 +242,7 @@ fn check_step(scenario: &Scenario, path: &str, step: &Step) -> Checked {
     within_if_set(&at("register.bytes"), register.map(|register| register.bytes), Size(0), METADATA_BYTES_MAX)
 }
 
-fn check_expect(path: &str, Expect { figure, at_most, at_least }: &Expect) -> Checked {
+fn check_expect(path: &str, Expect { figure, at_most, at_least, .. }: &Expect) -> Checked {
     match (*at_least, *at_most) {
         (None, None) => {
             Err(mistake(&format!("{path}.figure"), format!("{figure} has no limit: add at_most or at_least")))

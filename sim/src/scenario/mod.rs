@@ -18,6 +18,7 @@ pub(crate) mod words;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::num::NonZero;
 
 use serde::{Deserialize, Serialize};
 use toml::Spanned;
@@ -46,6 +47,9 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(deserialize_with = "crate::scenario::words::boolean")]
     pub drawn: bool,
+    /// The figures that the [baseline](crate::baseline) guards. Only scenarios of the library are compared with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<GuardedFigures>,
     /// The hosts, and the network between them.
     pub topology: Topology,
     /// The regions. `None` if all hosts form one cluster.
@@ -222,6 +226,26 @@ pub struct Expect {
     /// The smallest allowed value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<f64>,
+    /// The promise that the limit checks. A failure repeats it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promise: Option<String>,
+}
+
+impl Expect {
+    /// An upper limit for `figure`.
+    pub fn at_most(figure: &str, limit: f64) -> Self {
+        Self { figure: figure.to_owned(), at_most: Some(limit), at_least: None, promise: None }
+    }
+}
+
+/// The metrics of a scenario whose medians are compared with the baseline.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GuardedFigures {
+    /// Number of runs. It must be so large that other seeds give medians within the tolerance.
+    pub seeds: NonZero<u8>,
+    /// The names of the metrics.
+    pub figures: Vec<String>,
 }
 
 const fn one_u32() -> u32 {

@@ -176,9 +176,9 @@ mod tests {
     fn a_time_limit_that_the_user_did_not_ask_for_does_not_count() {
         let slow = tuning(&["probe_interval=4s", "probe_timeout=600ms"]);
         let limited =
-            Scenario { tuning: TuningSpec::of(&slow), ..library::scenario("killed-half").expect("it exists") };
+            Scenario { tuning: TuningSpec::of(&slow), ..library::scenario("stopped-for-long").expect("it exists") };
         assert!(!run(&limited, 1, RunOptions::default()).is_pass(), "the scenario has a time limit");
-        assert_eq!(checked("killed-half", &slow, &Tuning::default()), Ok(()));
+        assert_eq!(checked("stopped-for-long", &slow, &Tuning::default()), Ok(()));
     }
 
     #[test]

@@ -37,7 +37,7 @@ fn every_figure_has_a_scenario_with_a_known_answer_above_zero() {
         // A percentile of few events is stated only if it has a limit.
         let mut with_percentiles = scenario.clone();
         let percentiles = metrics().filter(|figure| figure.contains("_p9"));
-        with_percentiles.expect.extend(percentiles.map(|figure| Expect { figure, at_least: Some(0.0), at_most: None }));
+        with_percentiles.expect.extend(percentiles.map(|figure| Expect::at_most(&figure, f64::MAX)));
         outcome.figures = run(&with_percentiles, 1, RunOptions::default()).figures;
         for (figure, value) in &outcome.figures {
             let related = scenario.expect.iter().filter(|limit| measurement(&limit.figure) == measurement(figure));

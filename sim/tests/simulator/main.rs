@@ -8,6 +8,7 @@ mod library;
 mod measured;
 mod noise;
 mod playground;
+mod promises;
 mod readme;
 mod regressions;
 mod releases;

@@ -2,7 +2,7 @@
 
 use clap::Command;
 
-const FOR_MAINTAINERS: [&str; 6] = ["fuzz", "agents", "oracle", "lifeguard", "experiment", "compare"];
+const FOR_MAINTAINERS: [&str; 7] = ["baseline", "fuzz", "agents", "oracle", "lifeguard", "experiment", "compare"];
 
 pub(crate) fn with_groups(program: Command) -> Command {
     let group = |heading: &'static str, is_for_maintainers: bool| {

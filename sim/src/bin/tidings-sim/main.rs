@@ -1,6 +1,7 @@
 //! The `tidings-sim` command: runs scenarios, sweeps, random scenarios and experiments, and reports whether all checks
 //! passed.
 
+mod baseline_command;
 mod fuzz_command;
 mod help;
 mod huge_pages;
@@ -73,6 +74,11 @@ enum SimCommand {
     /// The answer is confirmed with further seeds. Each wish is met, not met, or not shown. Exit code 0: the answer
     /// misses no wish. 1: there is no such answer; the output says which wishes conflict.
     Tune(Box<tune_command::TuneArgs>),
+    /// Compare the times and the traffic in the library's scenarios with `sim/baseline.txt`.
+    ///
+    /// Run it in the root of the repository. Exit code 0: each median is within the tolerance. 1: one is not, or a run
+    /// has failed.
+    Baseline(baseline_command::BaselineArgs),
     /// Run random scenarios. For each one that fails, write a reduced scenario that reproduces the failure.
     Fuzz(fuzz_command::FuzzArgs),
     /// Run random histories of clients that write at any agent, and check each against a model.
@@ -307,6 +313,7 @@ fn main() -> ExitCode {
         SimCommand::List { name } => list_command(name.as_deref()),
         SimCommand::Sweep(args) => sweep_command(&args),
         SimCommand::Agents(args) => agents_command(&args),
+        SimCommand::Baseline(args) => baseline_command::run(&args),
         SimCommand::Fuzz(args) => fuzz_command::run(&args),
         SimCommand::Oracle(args) => oracle_command(&args),
         SimCommand::Lifeguard(args) => lifeguard_command(&args),
