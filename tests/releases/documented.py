@@ -61,15 +61,17 @@ class UserDocs:
         links += [target or name for name, target in re.findall(r"\[`([\w:]+)`\](?:\(([\w:]+)\))?", self.first_page)]
         return sorted(set(links) - {"guide"})
 
+    def examples(self) -> set[Path]:
+        """The library's examples that the pages show, or to which they refer."""
+        return {self.sources / LIBRARY / name for name in re.findall(r"examples/[\w-]+\.rs", self.text)}
+
     def rust_programs(self) -> Iterator[tuple[str, str]]:
         """The code blocks of the pages, and those in the rustdoc of the items that they name, each with its origin."""
         for name, page in self.pages.items():
             for block in re.findall(r"^```rust.*?^```\n", page, re.DOTALL | re.MULTILINE):
                 code = block.partition("\n")[2].removesuffix("```\n")
-                if "fn main" not in code:
-                    yield name, AROUND_FRAGMENT.format(code=code)
-                elif code not in (self.sources / LIBRARY / "examples/shop.rs").read_text():
-                    yield name, block
+                if not any(code in example.read_text() for example in self.examples()):
+                    yield name, block if "fn main" in code else AROUND_FRAGMENT.format(code=code)
         for file in sorted((self.sources / LIBRARY / "src").rglob("*.rs")):
             for comment, item in doc_comments(file):
                 if item == "lib" or self.show(item):
@@ -101,5 +103,5 @@ def freeze_documented(sources: Path) -> None:
     (FOLDER / "rust-names.txt").write_text("".join(f"{name}\n" for name in docs.rust_names()))
     programs = [("rust-names.txt", imports(docs.rust_names())), *docs.rust_programs()]
     (FOLDER / "programs.md").write_text("\n".join(f"From {origin}:\n\n{block}" for origin, block in programs))
-    for example in set(re.findall(r"examples/([\w-]+\.rs)", docs.text)):
-        shutil.copy(sources / LIBRARY / "examples" / example, FOLDER)
+    for example in docs.examples():
+        shutil.copy(example, FOLDER)

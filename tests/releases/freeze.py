@@ -88,6 +88,15 @@ REQUESTS: list[tuple[str, str, object]] = [
     ("alpha", "/v2/registrations/checked/maintenance", {"reason": "disk swap"}),
     ("alpha", "/v2/registrations/api/weight", {"weight": 5}),
     ("alpha", "/v1/agent/service/deregister/removed", None),
+    # A drained instance with a TTL check stays registered.
+    ("alpha", "/v1/agent/service/register", {"Name": "drained", "Port": 7009, "Address": "127.0.0.1", "Check": TTL}),
+    # This is the port of beta's HTTP server, so the default check finds it open.
+    ("alpha", "/v2/registrations/open", {"service": "open", "id": "open", "address": {"port": 8501}}),
+    (
+        "alpha",
+        "/v2/registrations/unchecked",
+        {"service": "unchecked", "id": "unchecked", "address": {"port": 7010}, "default_check": False},
+    ),
     ("alpha", "/v2/checks/service:configured", {"status": "warning"}),
     ("alpha", "/v2/tags", {"tags": {"role": "primary"}}),
     ("beta", "/v1/agent/check/register", {"Name": "host", **TTL}),
@@ -173,6 +182,8 @@ def store_data(tidings: Path, options: dict[str, str]) -> None:
     members = {"alpha": alpha, "beta": beta}
     for name, path, body in REQUESTS:
         members[name].must("PUT", path, body)
+    alpha.must("POST", "/v2/registrations/drained/drain", {})
+    until("the default check is saved", lambda: '"is_default":true' in Path("alpha/services.jsonl").read_text())
     write_as_etcd_client(alpha)
     write_as_nacos_client(alpha)
     send_messages(alpha)

@@ -12,6 +12,7 @@ use std::path::Path;
 use command_line::{CommandLine, captured};
 use release::{Facts, Program, Release, files_below};
 use serde_json::Value;
+use tidings_sim::sweep::SweepResult;
 
 fn root() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
@@ -33,6 +34,9 @@ fn what_each_release_stored_opens() {
         let page = fs::read_to_string(copy.path().join("tune.html")).unwrap_or_default();
         let advised = captured(r"--tuning (\w+=[\w.]+)", &page);
         found.extend(advised.iter().map(|setting| format!("results: results/tune.json advises {setting}")));
+        let verdicts = captured(r"\((met|NOT MET|not shown), wish: ([^)]+)\)", &page);
+        found.extend(verdicts.chunks(2).map(|it| format!("results: results/tune.json has {} {}", it[1], it[0])));
+        found.extend(pooled_figures(&copy.path().join("results/sweep.json")));
 
         let replayed = sim.run("tidings-sim replay member.rec");
         // Another build may give other outputs, and ends with 1 then. It must read the whole file.
@@ -43,6 +47,20 @@ fn what_each_release_stored_opens() {
         }
         release.require_data(Program::Simulator, &found);
     });
+}
+
+/// The figures of a sweep that are computed from the events of all runs.
+fn pooled_figures(file: &Path) -> Facts {
+    let rows: Vec<SweepResult> = serde_json::from_slice(&fs::read(file).expect("it is there")).expect("it is a sweep");
+    let mut found = Facts::new();
+    for (number, row) in rows.iter().enumerate() {
+        for (name, figure) in &row.figures {
+            if let Some((pooled, events)) = figure.pooled.zip(figure.events) {
+                found.insert(format!("results: results/sweep.json row {number} {name} {pooled:.3} of {events} events"));
+            }
+        }
+    }
+    found
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn the_example_calls_payments_and_leaves_on_sigterm() {
         let variables = [("TIDINGS_CLUSTER", cluster), ("TIDINGS_JOIN", till.local_addr().to_string())];
         let mut child = command.args(["--exact", name]).env_clear().envs(variables).spawn()?;
         let found = till.discover("shop", Duration::from_secs(20)).await?;
-        let shop = found.healthy()[0].instance.address.to_string();
+        let shop = found.healthy()[0].address().to_string();
         assert_eq!(ask(&shop, "/").await?, "paid");
         let error = ask(&shop, "/?hang").await?;
         assert!(error.contains("deadline"), "{error}");
