@@ -42,7 +42,7 @@ fn a_link_check_does_not_delay_the_cut_check_of_a_suspect() {
 /// In this seed, twelve helpers that are drawn without regard to zones all miss the one that reaches both sides.
 #[test]
 fn a_third_zone_has_a_helper_when_two_have_lost_each_other() {
-    must_hold_with(&with_limit(library::scenario("zones-cut").unwrap(), "cut_noticed_ms", 60_000.0), [950_017]);
+    must_hold_with(&library::scenario("zones-cut").unwrap(), [950_017]);
 }
 
 /// In this seed, the machine that falls silent has just paused twice, and answered no probe in between.
