@@ -34,7 +34,7 @@ pub struct Summary {
     outcomes: Vec<ExperimentOutcome>,
 }
 
-/// The results of an experiment, in the JSON format that `cargo bench -p tidings-benches --bench cluster -- --json`
+/// The results of an experiment, in the JSON format that `benches/real_against_simulated.py`
 /// also writes.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ExperimentResults {

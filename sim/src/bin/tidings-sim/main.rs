@@ -101,7 +101,7 @@ enum SimCommand {
     Experiment(ExperimentArgs),
     /// Compare measurements of real processes with those of simulated ones.
     ///
-    /// The measurements of real processes come from `cargo bench -p tidings-benches --bench cluster -- --json FILE`.
+    /// The measurements of real processes come from `benches/real_against_simulated.py`.
     /// Prints a table in Markdown. Exit code 0: all simulated medians are 0.7 to 1.4 times the real ones. 1: at least
     /// one is not, and is marked in the table. 2: the files have no measurement in common.
     Compare(CompareArgs),
