@@ -34,8 +34,7 @@ pub struct Summary {
     outcomes: Vec<ExperimentOutcome>,
 }
 
-/// The results of an experiment, in the JSON format that `benches/real_against_simulated.py`
-/// also writes.
+/// The results of an experiment, in the JSON format that `benches/real_against_simulated.py` also writes.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ExperimentResults {
     /// The name of the experiment.
