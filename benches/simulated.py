@@ -70,8 +70,6 @@ class Row:
     arguments: str
     seeds: int
     is_foca: bool = False
-    # A figure whose limit in the scenario is not meant for these arguments.
-    unchecked: str | None = None
 
     @property
     def words(self) -> list[str]:
@@ -174,10 +172,8 @@ TABLES = [
         Row("busy, pauses of 2 s", "busy-fleet-long-pauses", 2),
         Row("busy, pauses of 300 ms, plain foca", "benches/simulator/busy-foca.toml", 1, is_foca=True),
     ]),
-    # The scenario's limit on packets is meant for a loss of 10 %. A higher loss needs more probes.
     Table("loss", "loss", [MEDIAN, WORST, WRONG, PACKETS], [
-        Row(f"{loss} %{', plain foca' * is_foca}", f"steady-loss {LOSS}={loss}%", 5, is_foca,
-            unchecked=PACKETS.figure if loss > 10 else None)
+        Row(f"{loss} %{', plain foca' * is_foca}", f"steady-loss {LOSS}={loss}%", 5, is_foca)
         for is_foca in (False, True) for loss in (0, 5, 10, 30)
     ]),
     Table("partitions", "partition", [HEALED, WRONG], [
@@ -280,8 +276,7 @@ def run_seed(simulator: str, row: Row, seed: int) -> Run:
     # Linux counts resident memory in KiB.
     cost = {"processor_ms": (usage.ru_utime + usage.ru_stime) * 1000, "memory_mib": usage.ru_maxrss / 1024}
     figures = {name: value for name, value in result["figures"].items() if value is not None}
-    failed = [text for text in result["failures"] if text.split()[0] != row.unchecked]
-    return {"passed": not failed, "figures": figures | cost}
+    return {"passed": not result["failures"], "figures": figures | cost}
 
 
 def machine() -> str:
