@@ -14,7 +14,7 @@ mod tests;
 
 use std::sync::Arc;
 
-use crate::effect::{Event, GoneReason, Outbox, Report, Warning};
+use crate::effect::{Event, GoneReason, Outbox, Report};
 use crate::membership::{Member, MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::records::stored::StoredRecord;
