@@ -64,6 +64,7 @@ def test_a_change_repeats_the_steps_that_it_can_affect(checkout):
     assert checkout.run("--numprocesses=2") == ALL
     for name, steps in [
         ("docs/design/new.md", set()),
+        ("benches/peers/results.json", set()),
         ("docs/guides/find.md", {"guides"}),
         ("crates/interfaces/src/ui/page.js", {"page"}),
         ("crates/interfaces/src/ui/mod.rs", ALL - {"hostile"}),

@@ -16,7 +16,7 @@ from pathlib import Path
 from runner.steps import SIMULATION, Step
 
 # Patterns are separated by spaces, and `*` also matches `/`.
-DOCUMENTS = "*.md docs/*.png"
+DOCUMENTS = "*.md docs/*.png sim/*.png benches/peers/results.*"
 PAGE = " ".join(f"crates/interfaces/src/ui/*.{ending}" for ending in ["css", "html", "js", "svg"])
 NOT_FOR_SYSTEM_TESTS = ".github/* .ci/run .ci/lint .ci/unlinted.txt tests/agent/* tests/repository/* tests/runner/*"
 # A test's own line of this file is a separate part of its fingerprint.
@@ -31,7 +31,7 @@ READS = {
     "embedding": "README.md docs/guides/embedding.md docs/guides/three-machines.md",
     "guides": "README.md docs/guides/*.md docs/interfaces/consul.md",
     "identities-guide": "docs/*/identities.md",
-    "install": f"README.md CHANGELOG.md {PAGE}",
+    "install": f"README.md CHANGELOG.md SECURITY.md crates/*.md docs/reference/library.md {PAGE}",
     "install-from-source": f"README.md docs/guides/install.md {PAGE}",
     "kubernetes-api": "docs/guides/kubernetes.md docs/guides/upgrade.md",
     "machines": "docs/guides/*.md",
@@ -56,8 +56,8 @@ FOR_ALL = "*Cargo.toml tests/system/harness/* tests/system/runner/*"
 
 # These say where and how a run takes place. Any other variable counts if a source names it, or if it has a prefix.
 LOCAL_VARIABLES = (
-    "_ CARGO_HOME CARGO_TARGET_DIR COLUMNS DEBIAN_FRONTEND GOPATH HOME HOSTNAME JAVA_HOME JOBS LANG MAIL OLDPWD "
-    "PATH PWD PYTHONPATH RUST_BACKTRACE SHELL SHLVL TERM TMPDIR USER"
+    "_ CARGO_HOME CARGO_TARGET_DIR COLUMNS DEBIAN_FRONTEND GOPATH HOME HOSTNAME JAVA_HOME JOBS LANG LINES MAIL "
+    "NO_COLOR OLDPWD PATH PWD PYTHONPATH RUST_BACKTRACE SHELL SHLVL TERM TMPDIR USER WINDOW"
 )
 PREFIXES = ("CARGO_", "RUSTFLAGS", "RUSTDOCFLAGS", "TIDINGS")
 TOOLCHAINS = ["rustc --version", "cc --version", "node --version", "go version", "java --version", "mvn --version"]
