@@ -5,4 +5,5 @@ mod fixture;
 mod hostile;
 mod modes;
 mod rules;
+mod too_old;
 mod topics;
