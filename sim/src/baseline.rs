@@ -46,6 +46,11 @@ impl Baseline {
         lines.map(|line| row(line).ok_or_else(|| wrong(line))).collect::<Result<_, _>>().map(Self)
     }
 
+    /// Whether it has no figure.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Keeps the medians whose scenario and figure are wanted.
     pub fn retain(&mut self, is_wanted: impl Fn(&str, &str) -> bool) {
         self.0.retain(|(scenario, figure), _| is_wanted(scenario, figure));

@@ -47,7 +47,9 @@ pub(crate) fn run(args: &BaselineArgs) -> Result<bool, CommandFailure> {
     for difference in &differences {
         writeln!(io::stdout(), "FAILED {difference}")?;
     }
-    if differences.is_empty() {
+    if differences.is_empty() && stored.is_empty() {
+        writeln!(io::stdout(), "these scenarios have no key `baseline`, so nothing was compared")?;
+    } else if differences.is_empty() {
         writeln!(io::stdout(), "the figures agree with {BASELINE_FILE}")?;
     } else {
         writeln!(io::stdout(), "if that is intended, run `cargo sim baseline --write` and commit {BASELINE_FILE}")?;
