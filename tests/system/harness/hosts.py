@@ -168,6 +168,21 @@ class Host:
         self.network.at_router(f"ip addr replace {ROUTER_V6}/64 {link} nodad; ip route replace {ip} {link}")
         self.shell(f"ip addr add {ip} dev eth0 {flag}; ip route replace default via {gateway} dev eth0 onlink")
 
+    def add_container(self, ip: str) -> int:
+        """Returns a namespace behind this host's bridge docker0. The router has a route to the bridge's /24."""
+        namespace, prefix = new_namespace(), ip.rpartition(".")[0]
+        self.network.callback(os.close, namespace)
+        self.shell(f"""
+            echo 1 >/proc/sys/net/ipv4/ip_forward
+            ip link add docker0 up type bridge; ip addr add {prefix}.1/24 dev docker0
+            ip link add veth0 up master docker0 type veth peer name eth0 netns /proc/{os.getpid()}/fd/{namespace}""")
+        with inside(namespace):
+            shell(f"""
+                ip link set lo up; ip link set eth0 up
+                ip addr add {ip}/24 dev eth0; ip route add default via {prefix}.1""")
+        self.network.at_router(f"ip route add {prefix}.0/24 via {self.ip} dev {self.link} onlink")
+        return namespace
+
     def delay(self, milliseconds: int) -> None:
         """Delays IPv4 on the link in each direction. Needs vde_switch and wirefilter, as some kernels lack netem."""
         network = self.network
