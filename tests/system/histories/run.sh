@@ -3,8 +3,10 @@
 #
 #   run.sh random [--seed FIRST] [--count N] [--jobs N]   random histories; --help has more options
 #   run.sh cases [--list] [--jobs N] [NAME ...]           the minimal cases, by default all
+#   run.sh worlds [--seed FIRST] [--count N] [--jobs N]   random worlds of machines, in which lookups must be right
 #
 # TIDINGS is the agent, by default from a release build. PYTHON may name a Python that has kazoo already.
+# TIDINGS_EMBEDDED is the library's example languages-service, for the worlds.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -14,6 +16,16 @@ trap 'rm -rf "$work"' EXIT INT TERM
 . "$here/../harness/need.sh"
 [ "$(id -u)" = 0 ] || lack "network namespaces need root"
 need ip iproute2 nft nftables cc gcc
+main="$here/main.py"
+if [ "${1:-}" = worlds ]; then
+    shift
+    main="$here/worlds/main.py"
+    PYTHON="${PYTHON:-python3}"
+    if [ -z "${TIDINGS_EMBEDDED:-}" ]; then
+        cargo build --locked --quiet --manifest-path "$here/../../../Cargo.toml" --example languages-service
+        export TIDINGS_EMBEDDED="${CARGO_TARGET_DIR:-$here/../../../target}/debug/examples/languages-service"
+    fi
+fi
 if [ -z "${PYTHON:-}" ]; then
     PYTHON="$work/python/bin/python"
     { python3 -m venv "$work/python" && "$PYTHON" -m pip -q install kazoo==2.11.0; } || lack "cannot install kazoo"
@@ -23,4 +35,4 @@ if [ -z "${TIDINGS:-}" ]; then
     export TIDINGS="${CARGO_TARGET_DIR:-$here/../../../target}/release/tidings"
 fi
 
-TMPDIR="$work" PYTHONPATH="$here/.." "$PYTHON" -B "$here/main.py" "$@"
+TMPDIR="$work" PYTHONPATH="$here/.." "$PYTHON" -B "$main" "$@"

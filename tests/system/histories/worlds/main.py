@@ -1,0 +1,125 @@
+"""Runs random worlds, each in a process with namespaces of its own, and cuts down those that fail."""
+
+import argparse
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from harness.hosts import Network, inside, isolate
+from history import History
+from operations import OPERATIONS
+from plan import describe, draw_steps, draw_world
+
+RUN_SECONDS_MAX = 600
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(prog="run.sh worlds", description=__doc__)
+    add = parser.add_argument
+    add("--seed", type=int, default=1, help="the first seed")
+    add("--count", type=int, default=1, help="the number of histories")
+    add("--jobs", type=int, default=1, help="how many run at once")
+    add("--machines", type=int, default=5, help="the most machines of a world; it changes the world of a seed")
+    add("--without", nargs="+", choices=OPERATIONS, default=[], help="leave out these operations")
+    add("--steps", nargs="*", help="play these steps in the world of the seed, such as stop:m1.agent quiet")
+    add("--cut", action=argparse.BooleanOptionalAction, default=True, help="cut down each history that fails")
+    add("--patience", type=float, default=60, help="the seconds in which a world must become right")
+    add("--list", action="store_true", help="only print the worlds and their steps")
+    add("--logs", type=Path, help="a folder for the members' logs of each failure")
+    add("--child", action="store_true", help=argparse.SUPPRESS)
+    return parser.parse_args()
+
+
+def run_child(options):
+    isolate()
+    with Network(os.environ["TIDINGS"]) as network, inside(network.router):
+        history = History(network, draw_world(options.seed, options.machines), options.patience)
+        violations = history.play(options.steps)
+        if violations and options.logs:
+            folder = options.logs / str(options.seed)
+            folder.mkdir(parents=True, exist_ok=True)
+            for log in network.dir.glob("*.log"):
+                shutil.copy(log, folder)
+    print(json.dumps([violations, history.played[1:-1] if history.played[-1:] == ["quiet"] else history.played[1:]]))
+
+
+def play(options, seed, steps, logs=None):
+    """Returns the violations, and the steps up to them."""
+    words = ["--child", f"--seed={seed}", f"--machines={options.machines}", f"--patience={options.patience}"]
+    if logs:
+        words.append(f"--logs={logs}")
+    command = [sys.executable, "-B", __file__, *words, "--steps", *steps]
+    try:
+        child = subprocess.run(command, capture_output=True, text=True, timeout=RUN_SECONDS_MAX, check=False)
+    except subprocess.TimeoutExpired:
+        return {"test-error": f"no end within {RUN_SECONDS_MAX} s"}, steps
+    return json.loads(child.stdout) if child.returncode == 0 else ({"test-error": child.stderr}, steps)
+
+
+def cut_down(options, seed, steps, kind):
+    """Leaves out steps for as long as the kind of violation remains, until no single one can be left out."""
+    index, needed = 0, 0
+    while needed < len(steps):
+        index %= len(steps)
+        violations, played = play(options, seed, steps[:index] + steps[index + 1 :])
+        if kind in violations:
+            steps, needed = played, 0
+        else:
+            index, needed = index + 1, needed + 1
+    return steps
+
+
+def steps_of(options, seed):
+    if options.steps is not None:
+        return options.steps
+    return draw_steps(seed, draw_world(seed, options.machines), options.without)
+
+
+def run_seed(options, seed):
+    start = time.monotonic()
+    violations, steps = play(options, seed, steps_of(options, seed), options.logs)
+    lines = [f"{seed}: {'FAILED' if violations else 'passed'} in {time.monotonic() - start:.0f} s"]
+    if violations:
+        lines += [f"  world: {describe(draw_world(seed, options.machines))}", f"  steps: {' '.join(steps)}"]
+        lines += [f"  {kind}: {text}" for kind, text in violations.items()]
+    print("\n".join(lines), flush=True)
+    # A fault of `doctor` mostly follows from another one.
+    kinds = sorted(violations, key=lambda kind: kind.startswith("doctor"))
+    if kinds and options.cut:
+        fewest = cut_down(options, seed, steps, kinds[0])
+        words = f"--seed {seed} --machines {options.machines} --steps {' '.join(fewest)}"
+        print(f"{seed}: {kinds[0]} needs only: {words}", flush=True)
+    return violations
+
+
+def main():
+    options = parse_options()
+    seeds = range(options.seed, options.seed + options.count)
+    if options.child:
+        run_child(options)
+        return
+    if options.list:
+        for seed in seeds:
+            print(f"{seed}: {describe(draw_world(seed, options.machines))}\n  {' '.join(steps_of(options, seed))}")
+        return
+    with ThreadPoolExecutor(options.jobs) as pool:
+        results = dict(zip(seeds, pool.map(lambda seed: run_seed(options, seed), seeds), strict=True))
+    by_kind = defaultdict(list)
+    for seed, violations in results.items():
+        for kind in violations:
+            by_kind[kind].append(str(seed))
+    for kind, found in sorted(by_kind.items()):
+        print(f"{kind:16} {len(found):3}  seeds {' '.join(found)}")
+    if failed := [seed for seed, violations in results.items() if violations]:
+        sys.exit(f"FAILED: {len(failed)} of {len(seeds)}")
+    print(f"{len(seeds)} of {len(seeds)} passed")
+
+
+if __name__ == "__main__":
+    main()
