@@ -18,7 +18,8 @@ jobs:
       matrix:
         # The arguments of .ci/full. Each job takes at most about three hours on two cores, and GitHub allows six.
         steps:
-          - behaviour
+          - behaviour --without=worlds
+          - worlds
           - build
           - compatibility --without=install --without=install-from-source
           - install install-from-source
@@ -29,8 +30,9 @@ jobs:
     timeout-minutes: 360
     env:
       STEPS: ${{ matrix.steps }}
-      # Each night, the simulations get new seeds. A repeated run of the workflow keeps its number, and so its seeds.
+      # Each night, the simulations and the worlds get new seeds. A repeated run keeps its number, and so its seeds.
       FIRST_SEED: ${{ github.run_number }}00000
+      WORLD_COUNT: 150
     steps:
       - uses: actions/checkout@v7
         with:
@@ -52,9 +54,9 @@ jobs:
       # The tests need root, namespaces and Debian's packages. Some mount overlays, which needs a volume for /tmp.
       - name: Run the tests in Debian
         run: |
-          echo "to repeat this run: FIRST_SEED=$FIRST_SEED .ci/full --release $STEPS"
+          echo "to repeat this run: FIRST_SEED=$FIRST_SEED WORLD_COUNT=$WORLD_COUNT .ci/full --release $STEPS"
           docker run --rm --privileged --volume "$PWD:/tidings" --volume /tmp --workdir /tidings \
-            --env FIRST_SEED --env STEPS --env LANGUAGES="$MAMBA_ROOT_PREFIX/envs/languages" \
+            --env FIRST_SEED --env WORLD_COUNT --env STEPS --env LANGUAGES="$MAMBA_ROOT_PREFIX/envs/languages" \
             --volume "$MAMBA_ROOT_PREFIX:$MAMBA_ROOT_PREFIX" --volume "$MAMBA_EXE:/usr/local/bin/micromamba:ro" \
             --volume "$(dirname "$(command -v node)")/..:/node:ro" --volume "$(go env GOROOT):/usr/local/go:ro" \
             "rust:$RUSTUP_TOOLCHAIN-bookworm" bash -euc '

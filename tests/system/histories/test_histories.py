@@ -6,10 +6,13 @@ import sys
 from pathlib import Path
 
 import pytest
+from harness import builds
 from harness.agents import KEPT_LOGS
 from harness.commands import script
 
 MAIN = Path(__file__).with_name("main.py")
+WORLDS = MAIN.parent / "worlds/main.py"
+FIRST_SEED, WORLD_COUNT = int(os.environ.get("FIRST_SEED", "1")), int(os.environ.get("WORLD_COUNT", "12"))
 
 
 def case_names():
@@ -36,3 +39,15 @@ def test_random_history(seed, optimised_tidings):
 @pytest.mark.step("rolling")
 def test_planned_restarts(optimised_tidings):
     play(optimised_tidings, "1", "random", "--rolling")
+
+
+@pytest.fixture(scope="module")
+def embedded():
+    return os.environ.get("TIDINGS_EMBEDDED") or builds.example("languages-service")
+
+
+@pytest.mark.step("worlds")
+@pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + WORLD_COUNT))
+def test_random_world(seed, optimised_tidings, embedded):
+    programs = {"TIDINGS": optimised_tidings, "TIDINGS_EMBEDDED": embedded}
+    script(WORLDS, f"--seed={seed}", "--logs", os.environ[KEPT_LOGS], **programs)
