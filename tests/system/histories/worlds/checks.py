@@ -49,8 +49,8 @@ class Checks:
     def of_lookups(self, asker, is_thorough):
         """The violations at an agent or an embedded member of a quiet world. A quick check asks only /v2."""
         try:
-            check = self.of_agent(asker, is_thorough) if asker.kind == "agent" else self.of_embedded(asker)
-            return [(kind, f"at {asker.name}, {text}") for kind, text in check]
+            check = self.of_agent if asker.kind == "agent" else self.of_embedded
+            return [(kind, f"at {asker.name}, {text}") for kind, text in check(asker, is_thorough)]
         except Failed as error:
             return [("no-answer", f"at {asker.name}: {error}")]
 
@@ -60,7 +60,8 @@ class Checks:
     def of_agent(self, agent, is_thorough):
         machine, endpoint, calls = agent.machine, self.real.endpoint(agent), {}
         is_waiting = self.is_waiting(agent)
-        if is_waiting and not self.model.may_wait(machine):
+        may_be_isolated = self.model.may_be_isolated(machine)
+        if is_waiting and not self.model.may_wait(machine) and not may_be_isolated:
             yield "needless-wait" if machine.met else "alone", "the agent waits, but no saved member can still run"
         interfaces = lookups.INTERFACES if is_thorough else [lookups.v2]
         for_command = self.draw.choice(self.services)
@@ -70,9 +71,9 @@ class Checks:
             if is_thorough and service == for_command:
                 answers["tidings_get"] = lookups.tidings_get(self.real, agent, service)
             for name, found in answers.items():
-                if found is None and not is_waiting:
+                if found is None and not is_waiting and not may_be_isolated:
                     yield "no-answer", f"{name} fails for {service}"
-                if is_waiting and name not in lookups.MARKING_STALE and found is None:
+                if found is None and name not in lookups.MARKING_STALE:
                     continue
                 reached = set()
                 for address, stated in (found or {}).items():
@@ -106,14 +107,15 @@ class Checks:
         unit = self.unit_at(address)
         if unit is None or unit.service != service:
             return "wrong-address"
+        # data-directory.md, "A start without the other members": the saved view serves, marked as stale.
+        may_be_saved = is_waiting and (unit.machine is not agent.machine or unit.kind == "container")
         if unit.machine.cluster != cluster:
-            return "other-cluster"
+            may_be_old = may_be_saved or self.model.may_be_kept_after_move(unit, cluster)
+            return None if may_be_old and cluster in unit.machine.former_clusters else "other-cluster"
+        if may_be_saved and not unit.is_published:
+            return None
         if identity is not None and unit.kind != "embedded" and stated not in (None, identity):
             return "wrong-address"
-        is_remote = unit.machine is not agent.machine or unit.kind == "container"
-        # data-directory.md, "A start without the other members": the saved view serves, marked as stale.
-        if is_waiting and is_remote and not unit.is_published:
-            return None
         return self.unfit(unit) or (None if identity == unit.identity or not unit.serves else "wrong-address")
 
     def unfit(self, unit):
@@ -143,12 +145,14 @@ class Checks:
             embedded = (unit for unit in self.askers() if unit.kind == "embedded")
             return text or next((unit.identity for unit in embedded if token in self.real.processes[unit].log()), None)
 
-    def of_embedded(self, asker):
+    def of_embedded(self, asker, is_thorough):
         cluster = asker.machine.cluster
         # failures.md, "Guarantees": views converge if a seed runs.
         if not self.model.agents(cluster):
             return
-        for service in self.services:
+        # The lookup of an unknown service ends the program, so it gets only those that it must know by now.
+        known = {unit.service for unit in self.model.instances(cluster) if unit.is_published and is_thorough}
+        for service in sorted(known | {asker.service}):
             found = lookups.embedded(self.real.processes[asker], service)
             for owner in {unit.owner.identity for unit in self.serving(cluster, service)} - found:
                 yield "missing", f"the library lacks {service} of {owner}"

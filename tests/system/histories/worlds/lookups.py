@@ -108,19 +108,23 @@ def tidings_get(machines, agent, service):
 
 
 def embedded(process, service):
-    """The names of the members among whose instances an embedded member divides keys."""
+    """The names of the members among whose instances an embedded member divides keys.
+
+    The program ends if it does not know the service.
+    """
     start = len(process.log())
 
     def answers():
         lines = process.log()[start:].splitlines(keepends=True)
-        return [line for line in lines if line.startswith("owners") and line.endswith("\n")]
+        return [line for line in lines if line.startswith(("owners", "Error: no service")) and line.endswith("\n")]
 
     try:
         process.tell(f"owners {service} {KEYS}")
         until("the embedded member answers", answers, 3, 0.02)
     except OSError as error:
         raise Failed(error) from error
-    return set(answers()[0].split()[1:])
+    word, *owners = answers()[0].split()
+    return set(owners) if word == "owners" else set()
 
 
 INTERFACES = (v2, consul_health, consul_catalog, dns, eureka, prometheus)

@@ -62,7 +62,7 @@ class Machine:
         self.units = [self.agent, *self.instances]
         self.programs = [unit for unit in self.instances if unit.kind in PROGRAMS]
         self.servers = [unit for unit in self.instances if unit.kind in SERVERS]
-        self.is_on, self.replacements = False, 0
+        self.is_on, self.replacements, self.former_clusters = False, 0, set()
         # Its agent has had only planned restarts since the world was last quiet.
         self.has_view = False
         # The members on other hosts that its agent may have saved, and those of them that it may take to be running.
@@ -171,6 +171,17 @@ class Model:
     def may_wait(self, machine):
         """data-directory.md, "A start without the other members": a saved member may run, and no agent answers."""
         return machine.may_wait and self.agents(machine.cluster) == [machine.agent]
+
+    def may_be_isolated(self, machine):
+        """failures.md, "Network partitions": the other agents are gone, and a host has fallen silent."""
+        crashed = self.clusters[machine.cluster].crashed
+        silent = [unit for other in self.machines if not other.is_on for unit in other.units]
+        return self.agents(machine.cluster) == [machine.agent] and any(unit.identity in crashed for unit in silent)
+
+    def may_be_kept_after_move(self, unit, name):
+        """failures.md, "Self-preservation": this cluster has lost the instance before its machine moved away."""
+        is_served = any(peer.serves for peer in self.instances(name, unit.service))
+        return unit.owner.identity in self.clusters[name].crashed and not is_served
 
     def may_be_kept(self, unit):
         """failures.md, "Self-preservation": two lost instances, or silent hosts, and no healthy instance is left."""

@@ -228,5 +228,6 @@ class Operator:
         former = self.model.clusters[machine.cluster]
         former.has_changed_machines = True
         former.carriers.discard(machine)
+        machine.former_clusters.add(machine.cluster)
         machine.cluster = OTHER if machine.cluster == HOME else HOME
         self.boot(agent)
