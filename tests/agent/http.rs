@@ -1102,6 +1102,7 @@ async fn every_v2_response_matches_the_openapi_document() {
         ("POST", "/v2/withheld/register", "/v2/withheld/register", Some(&json!({"ids": ["web-1"]})), 404),
         ("POST", "/v2/withheld/discard", "/v2/withheld/discard", Some(&json!({"all": true})), 200),
         ("POST", "/v2/withheld/discard", "/v2/withheld/discard", Some(&json!({})), 400),
+        ("POST", "/v2/withheld/release", "/v2/withheld/release", None, 200),
         ("GET", "/v2/agreement", "/v2/agreement", None, 200),
         ("POST", "/v2/join", "/v2/join", Some(&join), 200),
         ("POST", "/v2/join", "/v2/join", Some(&json!({"targets": ["file:/etc/passwd"]})), 400),

@@ -13,7 +13,7 @@ use crate::checks::{Check, Level};
 use crate::external_node::ExternalNode;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::journal::JournalEntry;
-use tidings_core::ledger::WeightOverride;
+use tidings_core::ledger::{IdSpace, WeightOverride};
 use tidings_core::membership::NodeId;
 use tidings_core::own::Maintenance;
 use tidings_core::records::{Host, Instance, Key};
@@ -111,6 +111,11 @@ impl SavedInstance {
             inherited_maintenance: None,
             withheld: None,
         }
+    }
+
+    /// Whether the row is a shared instance, which belongs to the cluster and not to this machine.
+    pub fn is_shared(&self) -> bool {
+        self.external.is_some() || self.instance.as_ref().is_some_and(|instance| IdSpace::of(instance).is_some())
     }
 
     pub(crate) fn is_empty(&self) -> bool {

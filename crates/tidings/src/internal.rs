@@ -49,6 +49,7 @@ pub mod command {
 
 /// The data directory, and for each of its formats whether given bytes can be read.
 pub mod data_dir {
+    pub use crate::store::aside::{UNSPLIT_SERVICES, aside_folders, released_folders};
     pub use crate::store::data_dir::{DataDir, DataDirError, lock, make_private, reads};
     pub use crate::store::saved_cluster::check as check_cluster;
     pub use crate::store::saved_keyring::reads as reads_keyring;

@@ -63,6 +63,7 @@ const HTTP: &[(Need, &str, &str)] = &[
         "/v2/registrations/*/maintenance /v2/values/* /eureka/apps/*/* /eureka/apps/*/*/status",
     ),
     (Need::Change, "POST", "/v2/tags /v2/measure /v2/withheld/register /v2/withheld/discard"),
+    (Need::Operator, "POST", "/v2/withheld/release"),
     (Need::Change, "PUT", "/v2/tags /v1/agent/reload"),
     (Need::Operator, "GET POST", "/v2/keys"),
     (Need::Operator, "DELETE", "/v2/keys/* /v2/maintenance"),

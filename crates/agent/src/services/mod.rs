@@ -5,6 +5,7 @@
 //! checks, when [`LocalServices::start`] returns.
 
 mod access;
+mod aside;
 mod attribution;
 mod check_tasks;
 #[cfg(any(feature = "zookeeper", feature = "nacos"))]

@@ -313,6 +313,14 @@ fn instance_writes() -> Vec<Operation> {
             .takes::<WithheldChoiceJson>()
             .answers::<WithheldOutcomeJson>()
             .fails(&[404]),
+        Operation::new(Method::POST, "/v2/withheld/release", withheld::release)
+            .about("release_aside", "Use the saved state of earlier clusters in this one.")
+            .details(
+                "The agent publishes their shared instances and rules, and contacts their members. If those still run \
+                 with the same key, the clusters merge.",
+            )
+            .answers::<DoneJson>()
+            .fails(&[500]),
         Operation::new(Method::PUT, "/v2/checks/{check}", write::report_check)
             .about("report_check", "Report the result of a `ttl` check.")
             .with(&[CHECK])
@@ -347,7 +355,8 @@ fn member_writes() -> Vec<Operation> {
             .about("forgetUnreachable", "Forget all unreachable members everywhere in the cluster.")
             .details(
                 "It also forgets the silent members that are down but not known to have ended. With `force`, it also \
-                 forgets the suspect ones, and at an isolated agent all others. That takes a few seconds for each 64 \
+                 forgets the suspect ones, and at an isolated agent all others; and an agent that has reached no \
+                 member since its start stops waiting for them. That takes a few seconds for each 64 \
                  members. If some of them are refused, the status is 409, and the others are still forgotten.",
             )
             .with(&[FORCE_FORGET])
