@@ -5,6 +5,7 @@
 mod any_certificate;
 mod response_body;
 mod server_trust;
+pub(crate) mod tcp;
 mod tls;
 
 use std::io;
@@ -17,7 +18,6 @@ use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::{InvalidDnsNameError, ServerName};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 pub use self::response_body::{ResponseBody, ResponseBodyError};
@@ -69,7 +69,7 @@ pub enum ConnectError {
 /// The step that failed.
 pub async fn connect(host: &str, port: u16, tls: Option<ClientTls<'_>>) -> Result<Box<dyn ClientStream>, ConnectError> {
     let host = host.trim_matches(['[', ']']);
-    let stream = TcpStream::connect((host, port)).await.map_err(ConnectError::Tcp)?;
+    let stream = tcp::connect((host, port)).await.map_err(ConnectError::Tcp)?;
     stream.set_nodelay(true).map_err(ConnectError::Tcp)?;
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
     let name = tls.server_name.unwrap_or(host);

@@ -6,10 +6,11 @@ use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use tidings_core::collect::CollectTree as _;
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::lookup_host;
 use tokio::time::timeout;
 
 use super::Listener;
+use crate::connector::tcp;
 
 /// Time limit for resolving a name of this machine, and for connecting to it.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
@@ -59,7 +60,7 @@ impl LocalAddress {
         if !self.reached(listeners).is_empty() {
             return false;
         }
-        let connected = timeout(ANSWER_WITHIN, TcpStream::connect(&self.0[..])).await;
+        let connected = timeout(ANSWER_WITHIN, tcp::connect(&self.0[..])).await;
         matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused)
     }
 }

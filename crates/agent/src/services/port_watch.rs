@@ -8,13 +8,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
-use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::listener_watch::ListenersByPort;
 use super::running::LocalServicesInner;
 use crate::checks::{self, Check, CheckOutcome, KnownListeners};
+use crate::connector::tcp;
 use tidings::internal::machine::{self, host_name};
 use tidings_core::own::CHANGES_PER_TURN;
 use tidings_core::records::{Endpoint, Host};
@@ -116,7 +116,7 @@ async fn probe_for_stall(services: Weak<LocalServicesInner>, addr: SocketAddr, p
 /// Connects to these ports, and reports the results.
 pub(super) async fn try_ports(shared: &LocalServicesInner, ports: Vec<SilentPort>) {
     let connect = async |SilentPort(port, addresses)| {
-        let outcome = match timeout(CONNECT_WITHIN, TcpStream::connect(&addresses[..])).await {
+        let outcome = match timeout(CONNECT_WITHIN, tcp::connect(&addresses[..])).await {
             Ok(Ok(_)) => CheckOutcome::passing("the port accepts connections"),
             Ok(Err(error)) if REFUSALS.contains(&error.kind()) => {
                 CheckOutcome::critical(format!("nothing listens at {} any more", addresses[0]))

@@ -10,11 +10,12 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpSocket, TcpStream, lookup_host};
+use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::{NotRun, socket};
 use crate::checks::{Check, CheckOutcome, Level};
+use crate::connector::tcp;
 use crate::listeners::{self, Listener};
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -123,12 +124,13 @@ impl LocalPort {
     }
 
     async fn connect(self) -> std::io::Result<TcpStream> {
-        let (socket, loopback) = match self.addr {
-            SocketAddr::V4(_) => (TcpSocket::new_v4()?, IpAddr::from(Ipv4Addr::LOCALHOST)),
-            SocketAddr::V6(_) => (TcpSocket::new_v6()?, IpAddr::from(Ipv6Addr::LOCALHOST)),
+        let loopback = match self.addr {
+            SocketAddr::V4(_) => IpAddr::from(Ipv4Addr::LOCALHOST),
+            SocketAddr::V6(_) => IpAddr::from(Ipv6Addr::LOCALHOST),
         };
+        let socket = tcp::socket_for(self.addr)?;
         socket.bind(SocketAddr::new(loopback, 0))?;
-        socket.connect(self.addr).await
+        tcp::connect_socket(socket, self.addr).await
     }
 
     /// Whether the queue of any listener stands still; `None` if no listener is left.

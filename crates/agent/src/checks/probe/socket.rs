@@ -1,19 +1,21 @@
 //! Checks of a port: whether it accepts a TCP connection, or does not refuse a UDP datagram.
 
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use tokio::net::{TcpStream, UdpSocket};
+use tokio::net::UdpSocket;
 use tokio::time::Instant;
 
 use super::{NotRun, RunError};
 use crate::checks::{CheckOutcome, UdpCheck};
+use crate::connector;
 
 /// The maximum number of bytes of an answer that are read.
 const ANSWER_BYTES_MAX: usize = 2_048;
 
 pub(super) async fn tcp(addr: &str) -> Result<CheckOutcome, NotRun> {
-    match TcpStream::connect(addr).await {
+    match connector::tcp::connect(addr).await {
         Ok(_) => Ok(CheckOutcome::passing(format!("TCP connect {addr}: success"))),
         Err(error) => RunError::of(&error).outcome(&format!("TCP connect {addr}")),
     }
@@ -40,7 +42,28 @@ async fn ask(udp: &UdpCheck, deadline: Instant) -> std::io::Result<Option<usize>
         SocketAddr::V6(_) => SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)),
     };
     let socket = UdpSocket::bind(any).await?;
-    socket.connect(addr).await?;
+    connect_udp(&socket, addr).await?;
     socket.send(udp.payload.as_bytes()).await?;
     tokio::time::timeout_at(deadline, socket.recv(&mut [0; ANSWER_BYTES_MAX])).await.ok().transpose()
+}
+
+/// A socket that got the checked port as its own would answer itself. The port was free, so no server has it.
+async fn connect_udp(socket: &UdpSocket, addr: SocketAddr) -> std::io::Result<()> {
+    socket.connect(addr).await?;
+    if socket.local_addr()? == socket.peer_addr()? {
+        return Err(ErrorKind::ConnectionRefused.into());
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_udp_socket_that_got_the_checked_port_is_refused() {
+        let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let refused = connect_udp(&socket, socket.local_addr().unwrap()).await.unwrap_err();
+        assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
+    }
 }
