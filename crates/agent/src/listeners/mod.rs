@@ -3,14 +3,16 @@
 
 mod published;
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
+use tidings::internal::machine::ipv6_only_listeners;
 use tidings_core::collect::CollectTree as _;
 
-pub use self::published::{LocalAddress, ONLY_ON_LOOPBACK, in_words};
+pub use self::published::{LISTENS_ONLY_ON, LocalAddress, in_words};
 
 /// The state of a TCP socket that listens.
 const LISTENING: &str = "0A";
@@ -32,14 +34,21 @@ pub struct Listener {
     pub inode: u64,
     /// The id of the user that owns it.
     pub user: u32,
+    /// For TCP, whether it is bound to `::` and takes no IPv4.
+    pub is_ipv6_only: bool,
 }
 
 impl Listener {
-    /// Whether it may get a connection to this local address. A wildcard of IPv6 usually takes IPv4 too.
+    /// Whether it may get a connection to this local address.
     pub fn covers(&self, addr: SocketAddr) -> bool {
         let ip = self.addr.ip();
-        let is_wildcard = ip.is_unspecified() && (ip.is_ipv6() || addr.is_ipv4());
-        self.addr.port() == addr.port() && (ip == addr.ip() || is_wildcard)
+        let takes_family = if addr.is_ipv4() { !self.is_ipv6_only } else { ip.is_ipv6() };
+        self.addr.port() == addr.port() && (ip == addr.ip() || (ip.is_unspecified() && takes_family))
+    }
+
+    /// Whether it listens only on loopback, or only on IPv6. Many servers do so by default.
+    pub const fn is_restricted(&self) -> bool {
+        self.addr.ip().is_loopback() || self.is_ipv6_only
     }
 }
 
@@ -47,7 +56,13 @@ impl Listener {
 pub fn tcp() -> Vec<Listener> {
     // The listeners come first, so the machine's connections are not read.
     let listeners = |path| lines(path).map_while(|line| parse(&line, LISTENING));
-    ["/proc/self/net/tcp", "/proc/self/net/tcp6"].into_iter().flat_map(listeners).collect()
+    let mut all: Vec<Listener> =
+        ["/proc/self/net/tcp", "/proc/self/net/tcp6"].into_iter().flat_map(listeners).collect();
+    let ipv6_only: LazyCell<BTreeSet<u64>, _> = LazyCell::new(|| ipv6_only_listeners().into_iter().collect_tree());
+    for one in &mut all {
+        one.is_ipv6_only = one.addr.ip() == Ipv6Addr::UNSPECIFIED && ipv6_only.contains(&one.inode);
+    }
+    all
 }
 
 /// All UDP sockets without a peer.
@@ -112,6 +127,7 @@ fn parse(line: &str, wanted: &str) -> Option<Listener> {
         queue_len: u32::from_str_radix(queues.split_once(':')?.1, 16).ok()?,
         inode: inode.parse().ok()?,
         user: user.parse().ok()?,
+        is_ipv6_only: false,
     })
 }
 
@@ -134,7 +150,8 @@ mod tests {
             let local = format!("{}:{:04X}", words.collect::<String>(), addr.port());
             let mut line = format!(" 0: {local} 0:0 0A 0:{len:08X} 0 0 5 0 77");
             let addr = SocketAddr::new(addr.ip().to_canonical(), addr.port());
-            prop_assert_eq!(parse(&line, LISTENING), Some(Listener { addr, queue_len: len, inode: 77, user: 5 }));
+            let listener = Listener { addr, queue_len: len, inode: 77, user: 5, is_ipv6_only: false };
+            prop_assert_eq!(parse(&line, LISTENING), Some(listener));
             prop_assert_eq!(parse(&line, UNCONNECTED), None);
             line.insert(at, odd);
             parse(&line, LISTENING);

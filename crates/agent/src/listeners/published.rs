@@ -18,8 +18,8 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 /// The most addresses that a message names.
 const NAMED_MAX: usize = 3;
 
-/// The beginning of the reason why a server on loopback gets no calls.
-pub const ONLY_ON_LOOPBACK: &str = "listens only on";
+/// The beginning of the reason why a server with [restricted](Listener::is_restricted) listeners gets no calls.
+pub const LISTENS_ONLY_ON: &str = "listens only on";
 
 /// A port of this machine. A host name can stand for several of its addresses.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,19 +39,19 @@ impl LocalAddress {
         listeners.iter().filter(|one| self.0.iter().any(|addr| one.covers(*addr))).copied().collect()
     }
 
-    /// Those of these listeners that have its port, if all of them are on loopback and none is reached.
-    pub fn only_on_loopback(&self, listeners: &[Listener]) -> Option<Vec<Listener>> {
+    /// Those of these listeners that have its port, if all of them are restricted and none is reached.
+    pub fn only_restricted(&self, listeners: &[Listener]) -> Option<Vec<Listener>> {
         let has_port = |one: &&Listener| self.0.iter().any(|addr| addr.port() == one.addr.port());
         let at_port: Vec<Listener> = listeners.iter().filter(has_port).copied().collect();
-        let is_on_loopback = !at_port.is_empty() && at_port.iter().all(|one| one.addr.ip().is_loopback());
-        (is_on_loopback && self.reached(&at_port).is_empty()).then_some(at_port)
+        let is_restricted = !at_port.is_empty() && at_port.iter().all(Listener::is_restricted);
+        (is_restricted && self.reached(&at_port).is_empty()).then_some(at_port)
     }
 
-    /// Says so if a server has this port only on loopback, and this address refuses connections. The server has the
-    /// listeners `own`, the machine has `all`, and the address was resolved from `published`.
-    pub async fn why_only_on_loopback(&self, published: &str, own: &[Listener], all: &[Listener]) -> Option<String> {
-        let at_port = in_words(&self.only_on_loopback(own)?);
-        let why = || format!("{ONLY_ON_LOOPBACK} {at_port}, so callers are refused; let it listen on {published}");
+    /// Says so if a server has this port only on loopback or IPv6, and this address refuses connections. The server has
+    /// the listeners `own`, the machine has `all`, and the address was resolved from `published`.
+    pub async fn why_restricted(&self, published: &str, own: &[Listener], all: &[Listener]) -> Option<String> {
+        let at_port = in_words(&self.only_restricted(own)?);
+        let why = || format!("{LISTENS_ONLY_ON} {at_port}, so callers are refused; let it listen on {published}");
         self.refuses(all).await.then(why)
     }
 
@@ -67,8 +67,13 @@ impl LocalAddress {
 
 /// The addresses of some listeners, for a message.
 pub fn in_words(listeners: &[Listener]) -> String {
-    let addresses: BTreeSet<SocketAddr> = listeners.iter().map(|one| one.addr).collect_tree();
-    let named: Vec<String> = addresses.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    let addresses: BTreeSet<(SocketAddr, bool)> =
+        listeners.iter().map(|one| (one.addr, one.is_ipv6_only)).collect_tree();
+    let name = |&(addr, is_ipv6_only): &(SocketAddr, bool)| match is_ipv6_only {
+        true => format!("{addr} without IPv4"),
+        false => addr.to_string(),
+    };
+    let named: Vec<String> = addresses.iter().take(NAMED_MAX).map(name).collect();
     match addresses.len() - named.len() {
         0 => named.join(", "),
         more => format!("{} and {more} more", named.join(", ")),

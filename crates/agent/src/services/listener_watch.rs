@@ -1,6 +1,6 @@
 //! Compares the instances of this agent with the listeners of its machine. That serves the [default
 //! checks](super::port_watch), and finds the addresses that refuse connections because their server listens only on
-//! loopback. A check on loopback would pass, and every caller would be refused.
+//! loopback or IPv6. A check there would pass, and every caller would be refused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -29,8 +29,8 @@ const CONNECT_COST: Duration = Duration::from_micros(100);
 const READ_AGAIN_AFTER_MIN: Duration = Duration::from_millis(250);
 
 impl LocalServices {
-    /// From now on, the default checks run. And an instance gets no calls if its server has its port only on loopback,
-    /// for as long as its published address refuses connections. Only Linux shows the listeners.
+    /// From now on, the default checks run. And an instance gets no calls if its server has its port only on loopback
+    /// or IPv6, for as long as its published address refuses connections. Only Linux shows the listeners.
     #[doc(hidden)]
     pub fn watch_listeners(&self) {
         let panics = self.registry().seam().panics().clone();
@@ -78,6 +78,12 @@ impl ListenersByPort {
         let from = &self.0[self.0.partition_point(|one| one.addr.port() < port)..];
         &from[..from.iter().take_while(|one| one.addr.port() == port).count()]
     }
+
+    /// The ports that have only restricted listeners.
+    fn restricted_ports(&self) -> impl Iterator<Item = u16> {
+        let by_port = self.0.chunk_by(|one, next| one.addr.port() == next.addr.port());
+        by_port.filter(|at_port| at_port.iter().all(Listener::is_restricted)).map(|at_port| at_port[0].addr.port())
+    }
 }
 
 /// The stated addresses that refuse connections, each with the reason.
@@ -88,8 +94,7 @@ impl RefusingAddresses {
     /// Returns whether any address had to be examined.
     async fn update(&mut self, shared: &LocalServicesInner, tcp: &ListenersByPort) -> bool {
         let mut before = std::mem::take(&mut self.0);
-        let on_loopback = tcp.0.iter().filter(|one| one.addr.ip().is_loopback()).map(|one| one.addr.port());
-        let ports: BTreeSet<_> = on_loopback.chain(before.keys().map(|address| address.port)).collect_tree();
+        let ports: BTreeSet<_> = tcp.restricted_ports().chain(before.keys().map(|address| address.port)).collect_tree();
         let examined = shared.with(|writes| writes.addresses_with_ports(&ports));
         for (stated, id) in &examined {
             let (published, tcp) = (stated.published_at(shared.registry.peer().addr.ip()), tcp.at(stated.port));
@@ -111,7 +116,7 @@ impl RefusingAddresses {
 /// that address, and a check on loopback may pass for a long time yet.
 async fn why_refusing(published: &str, tcp: &[Listener], earlier: Option<Arc<str>>) -> Option<Arc<str>> {
     let Some(address) = LocalAddress::resolve(published).await else { return earlier };
-    let why = match address.why_only_on_loopback(published, tcp, tcp).await {
+    let why = match address.why_restricted(published, tcp, tcp).await {
         Some(why) => format!("its server {why}").into(),
         None if earlier.is_some() && address.refuses(tcp).await => earlier?,
         None => return None,

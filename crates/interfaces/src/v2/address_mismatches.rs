@@ -40,7 +40,7 @@ impl MachineSockets {
     async fn mismatch(&self, local: Arc<LocalInstance>) -> Option<AddressMismatchJson> {
         let published = local.instance.address.to_string();
         let address = LocalAddress::resolve(&published).await.filter(|one| one.reached(&self.udp).is_empty())?;
-        let program = match address.only_on_loopback(&self.tcp) {
+        let program = match address.only_restricted(&self.tcp) {
             Some(at_port) => at_port,
             None => self.checked_listeners(&local).await?,
         };

@@ -35,7 +35,7 @@ impl AgentWrites {
         }
     }
 
-    /// Why the address of an instance refuses connections; `None` unless its server listens only on loopback.
+    /// Why the address of an instance refuses connections; `None` unless its server listens only on loopback or IPv6.
     pub fn refusal_at(&self, id: &Key) -> Option<&Arc<str>> {
         self.refusing.get(&self.own.get(id)?.stated().address)
     }

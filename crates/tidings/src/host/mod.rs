@@ -6,6 +6,7 @@ pub(crate) mod clock;
 pub(crate) mod command;
 pub(crate) mod descriptors;
 pub(crate) mod interfaces;
+pub(crate) mod ipv6_only;
 pub(crate) mod machine;
 mod netlink;
 pub(crate) mod panics;

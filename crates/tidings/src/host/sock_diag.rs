@@ -8,6 +8,7 @@ use super::netlink::dump;
 
 pub(super) const AF_INET: u8 = 2;
 pub(super) const ESTABLISHED: u8 = 1;
+pub(super) const LISTEN: u8 = 10;
 
 /// Offsets in `inet_diag_msg`.
 pub(super) const PORT_AT: usize = 4;

@@ -4,12 +4,11 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 
 use super::netlink::field;
-use super::sock_diag::{self, ESTABLISHED, INODE_AT, PORT_AT};
+use super::sock_diag::{self, ESTABLISHED, INODE_AT, LISTEN, PORT_AT};
 
 /// The states of a connection whose owner sends no more, but may still read.
 const FIN_WAIT_1: u8 = 4;
 const FIN_WAIT_2: u8 = 5;
-const LISTEN: u8 = 10;
 
 /// Offsets in `inet_diag_msg`.
 const FAMILY_AT: usize = 0;

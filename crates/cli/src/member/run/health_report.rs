@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::CLI_LOG;
 use crate::LogFormat;
-use tidings_agent_runtime::listeners::ONLY_ON_LOOPBACK;
+use tidings_agent_runtime::listeners::LISTENS_ONLY_ON;
 use tidings_commands::output::print_to_stderr;
 use tidings_commands::output::table::printable;
 
@@ -48,7 +48,7 @@ pub(crate) async fn report_health(services: &LocalServices, format: LogFormat) -
                 InstanceStatus::Starting | InstanceStatus::Draining => true,
                 _ => is_starting && !reported.contains_key(id),
             };
-            let health = (status.clone(), is_stalled(&local.instance), reason(&local).contains(ONLY_ON_LOOPBACK));
+            let health = (status.clone(), is_stalled(&local.instance), reason(&local).contains(LISTENS_ONLY_ON));
             if !is_expected && reported.insert(id.clone(), health.clone()) != Some(health) {
                 tell(format, &health_line(&local));
             }

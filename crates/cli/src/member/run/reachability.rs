@@ -121,7 +121,7 @@ impl Reachability {
                 "another program had the port first, and yours does not listen yet; \
                  choose a free port, or add --check if that program is a proxy",
             ),
-            ProgramListening::Elsewhere(own) => match last.address.why_only_on_loopback(&published, own, &all).await {
+            ProgramListening::Elsewhere(own) => match last.address.why_restricted(&published, own, &all).await {
                 Some(why) => CheckOutcome::critical(format!("your program {why}")),
                 None => {
                     let other =

@@ -1,0 +1,25 @@
+"""The checks of ports find what a caller would find, and do not disturb the server."""
+
+import socket
+
+import pytest
+from harness.hosts import Host, inside
+from harness.waiting import until
+
+pytestmark = pytest.mark.step("addresses")
+
+A = "10.9.0.1"
+
+
+def test_a_listener_for_ipv6_counts_for_ipv4_only_if_it_takes_that(network):
+    a = Host(network, A)
+    with inside(a.namespace):
+        only = socket.create_server(("::", 8080), family=socket.AF_INET6)
+        both = socket.create_server(("::", 8081), family=socket.AF_INET6, dualstack_ipv6=True)
+    with only, both:
+        a.start("a", "--service", "only:8080", "--service", "both:8081").wait_until_ready()
+        until("only one gets calls", lambda: [a.passing("only"), a.passing("both")] == [[], [A]])
+        a.agent.wait_for_line(f"listens only on [::]:8080 without IPv4, so callers are refused; let it listen on {A}")
+        assert "without IPv4" in a.cli("explain", "only")
+        with inside(a.namespace), socket.create_server(("0.0.0.0", 8080)):
+            until("a second listener takes IPv4", lambda: a.passing("only") == [A])
