@@ -1,5 +1,6 @@
 """The checks of ports find what a caller would find, and do not disturb the server."""
 
+import select
 import socket
 
 import pytest
@@ -23,3 +24,14 @@ def test_a_listener_for_ipv6_counts_for_ipv4_only_if_it_takes_that(network):
         assert "without IPv4" in a.cli("explain", "only")
         with inside(a.namespace), socket.create_server(("0.0.0.0", 8080)):
             until("a second listener takes IPv4", lambda: a.passing("only") == [A])
+
+
+def test_the_default_check_gives_a_forwarded_port_no_connections(network):
+    a = Host(network, A)
+    chain = "type nat hook output priority -100; tcp dport 3306 redirect to 13306;"
+    a.shell(f"nft 'table ip forwarded {{ chain output {{ {chain} }}; }}'")
+    with inside(a.namespace), socket.create_server(("0.0.0.0", 13306)) as server:
+        a.start("a", "--service", "db:3306").wait_until_ready()
+        until("the port is found", lambda: "the port accepts connections" in a.http("/v1/agent/checks"))
+        assert not select.select([server], [], [], 3)[0]
+    until("its end is found", lambda: a.passing("db") == [])

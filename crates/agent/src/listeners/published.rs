@@ -60,7 +60,7 @@ impl LocalAddress {
         if !self.reached(listeners).is_empty() {
             return false;
         }
-        let connected = timeout(ANSWER_WITHIN, tcp::connect(&self.0[..])).await;
+        let connected = timeout(ANSWER_WITHIN, tcp::probe(&self.0[..])).await;
         matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused)
     }
 }

@@ -113,11 +113,11 @@ async fn probe_for_stall(services: Weak<LocalServicesInner>, addr: SocketAddr, p
     }
 }
 
-/// Connects to these ports, and reports the results.
+/// Probes these ports, and reports the results.
 pub(super) async fn try_ports(shared: &LocalServicesInner, ports: Vec<SilentPort>) {
     let connect = async |SilentPort(port, addresses)| {
-        let outcome = match timeout(CONNECT_WITHIN, tcp::connect(&addresses[..])).await {
-            Ok(Ok(_)) => CheckOutcome::passing("the port accepts connections"),
+        let outcome = match timeout(CONNECT_WITHIN, tcp::probe(&addresses[..])).await {
+            Ok(Ok(())) => CheckOutcome::passing("the port accepts connections"),
             Ok(Err(error)) if REFUSALS.contains(&error.kind()) => {
                 CheckOutcome::critical(format!("nothing listens at {} any more", addresses[0]))
             }

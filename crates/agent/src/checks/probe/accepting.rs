@@ -65,7 +65,7 @@ pub(super) async fn probe(addr: &str, check: &Check, known: &mut KnownListeners)
             CheckOutcome::warning(format!("TCP connect {addr}: not accepted within {waited:?}; {why}"))
         }
         Some(_) => CheckOutcome::passing(format!("TCP connect {addr}: success")),
-        None => socket::tcp(addr).await?,
+        None => socket::tcp_outcome(addr, tcp::probe(addr).await)?,
     };
     if outcome.level == Level::Passing {
         known.runs_left = runs_left;

@@ -15,8 +15,12 @@ use crate::connector;
 const ANSWER_BYTES_MAX: usize = 2_048;
 
 pub(super) async fn tcp(addr: &str) -> Result<CheckOutcome, NotRun> {
-    match connector::tcp::connect(addr).await {
-        Ok(_) => Ok(CheckOutcome::passing(format!("TCP connect {addr}: success"))),
+    tcp_outcome(addr, connector::tcp::connect(addr).await.map(drop))
+}
+
+pub(super) fn tcp_outcome(addr: &str, connected: std::io::Result<()>) -> Result<CheckOutcome, NotRun> {
+    match connected {
+        Ok(()) => Ok(CheckOutcome::passing(format!("TCP connect {addr}: success"))),
         Err(error) => RunError::of(&error).outcome(&format!("TCP connect {addr}")),
     }
 }
