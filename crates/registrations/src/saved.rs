@@ -16,7 +16,7 @@ use tidings_core::journal::JournalEntry;
 use tidings_core::ledger::{IdSpace, WeightOverride};
 use tidings_core::membership::NodeId;
 use tidings_core::own::Maintenance;
-use tidings_core::records::{Host, Instance, Key};
+use tidings_core::records::{Host, Instance, InstanceStatus, Key};
 
 /// A row of the journal: everything saved about one instance, or about the member. It is one row, so that damage
 /// to the file never restores an instance without the check or maintenance that keeps calls away from it.
@@ -54,6 +54,9 @@ pub struct SavedInstance {
     /// An operator's weight. `instance` has it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub set_weight: Option<WeightOverride>,
+    /// The changed status of a configured instance.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub own_status: Option<Box<ChangedStatus>>,
     /// Marks a shared instance whose agent keeps the file of statements up to date. Rows before 0.1.3 lack it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_statements: bool,
@@ -63,6 +66,14 @@ pub struct SavedInstance {
     /// Why an entry is withheld. Releases before 0.1.5 have not saved that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withheld: Option<WithheldCause>,
+}
+
+/// The status that a configured instance has stated since its registration.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ChangedStatus {
+    pub(crate) status: InstanceStatus,
+    /// The status in the configuration.
+    pub(crate) instead_of: InstanceStatus,
 }
 
 /// The maintenance of a whole agent, for an entry at that agent's address.
@@ -107,6 +118,7 @@ impl SavedInstance {
             is_drained: false,
             has_default_check: false,
             set_weight: None,
+            own_status: None,
             has_statements: false,
             inherited_maintenance: None,
             withheld: None,
@@ -119,7 +131,8 @@ impl SavedInstance {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.instance.is_none() && self.checks.is_empty() && self.maintenance.is_none() && self.set_weight.is_none()
+        let has_changes = self.maintenance.is_some() || self.set_weight.is_some() || self.own_status.is_some();
+        self.instance.is_none() && self.checks.is_empty() && !has_changes
     }
 }
 

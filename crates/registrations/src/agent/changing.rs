@@ -188,6 +188,7 @@ impl AgentWrites {
         if next.stated().address != before.address {
             self.remove_default_check(&before);
         }
+        self.note_own_status(&before, &next.stated().status);
         self.put(next);
         Ok(self.answer_after_save(promise))
     }

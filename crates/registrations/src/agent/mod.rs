@@ -9,6 +9,7 @@
 //! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `entry_health`: what an entry takes along from agent to agent
 //! - `loopback`: the machine of an instance on loopback, and servers that listen only there
+//! - `own_status`: the changed status of a configured instance
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
 
@@ -21,6 +22,7 @@ mod default_check;
 mod draining;
 mod entry_health;
 mod loopback;
+mod own_status;
 mod registering;
 mod restoring;
 mod saving;
@@ -57,6 +59,7 @@ use crate::error::LocalServiceError;
 use crate::instance_table::InstanceTable;
 use crate::ledger::AgentLedger;
 use crate::registered_instance::{RegisteredInstance, health_of};
+use crate::saved::ChangedStatus;
 use tidings_core::effect::{Input, InputError, Report};
 use tidings_core::ledger::MemberPhase;
 use tidings_core::member_writes::{MemberWrites, ProgramWrites, follow_node};
@@ -113,6 +116,8 @@ pub struct AgentWrites {
     withholding: withholding::Withholding,
     /// The stated addresses that refuse connections, each with the reason.
     refusing: BTreeMap<Endpoint, Arc<str>>,
+    /// Of the configured instances, also those that are not registered yet.
+    changed_statuses: BTreeMap<Key, ChangedStatus>,
     /// Whether the maintenance of the member is that of its whole machine.
     maintains_machine: bool,
     /// See [`AgentNotice::ends`](tidings_core::ledger::AgentNotice::ends).
@@ -144,6 +149,7 @@ impl AgentWrites {
             table: InstanceTable::default(),
             checking: checking::Checking::default(),
             refusing: BTreeMap::new(),
+            changed_statuses: BTreeMap::new(),
             substitutes: substitutes::SubstituteWatch::default(),
             restoring: restoring::Restoring::default(),
             saving: saving::Saving::new(saved.is_some()),
@@ -325,6 +331,7 @@ impl AgentWrites {
         self.note_revision(Some(id));
         self.replace_registration(id, None);
         self.own.remove(id);
+        self.changed_statuses.remove(id);
         self.saving.cancel_deferral(id);
         self.undoing.note_removal(id);
         self.saving.note_row(Some(id));

@@ -162,6 +162,7 @@ impl AgentWrites {
         let checks: Vec<_> = checks.into_iter().map(|saved| self.check_from_disk(&id, saved)).collect();
         let Some(instance) = instance else {
             self.own.restore_changes(&id, changes);
+            self.changed_statuses.extend(saved.own_status.map(|changed| (id.clone(), *changed)));
             self.restoring.checks.insert(id, checks);
             return;
         };

@@ -277,6 +277,7 @@ impl AgentWrites {
             Some(checks) => checks_of_clients(checks),
             None => self.restoring.waiting_checks(id).iter().map(CheckState::to_saved).collect(),
         };
+        saved.own_status = self.changed_statuses.get(id).cloned().map(Box::new);
         let is_of_program = self.own.get(id).is_some_and(|own| own.owner == OwnerKind::Program);
         if id.is_member() {
             saved.maintenance = self.own.member_maintenance().cloned();
