@@ -1087,6 +1087,7 @@ async fn every_v2_response_matches_the_openapi_document() {
         ("POST", "/v2/forget", "/v2/forget?force=true", None, 200),
         ("GET", "/v2/rtt", "/v2/rtt", None, 200),
         ("GET", "/v2/address-mismatches", "/v2/address-mismatches", None, 200),
+        ("GET", "/v2/maintenance", "/v2/maintenance", None, 200),
         ("GET", "/v2/topics/{topic}", "/v2/topics/cache/a", None, 200),
         ("GET", "/v2/sources", "/v2/sources", None, 200),
         ("POST", "/v2/measure", "/v2/measure", Some(&json!({"duration_ms": 1_000})), 200),

@@ -5,6 +5,7 @@
 //! [last run](crate::last_run) decides whether a saved level still holds.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -45,6 +46,9 @@ pub struct SavedInstance {
     /// In the row of the member, whether its maintenance is that of the whole machine.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_machine: bool,
+    /// In the row of the member, the guests that this maintenance covers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<IpAddr>,
     /// Whether the instance stays without calls after a drain.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_drained: bool,
@@ -115,6 +119,7 @@ impl SavedInstance {
             checks,
             maintenance: None,
             is_of_machine: false,
+            guests: Vec::new(),
             is_drained: false,
             has_default_check: false,
             set_weight: None,

@@ -70,6 +70,7 @@ pub mod key_file {
 
 /// This machine: its name, its addresses, its variables, and the users of its connections.
 pub mod machine {
+    pub use crate::host::guests::guest_addresses;
     pub use crate::host::interfaces::ips;
     pub use crate::host::ipv6_only::ipv6_only_listeners;
     pub use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, parse_bool, variable};

@@ -25,8 +25,15 @@ pub(super) struct KnownAgents {
 struct MachineOrder {
     agent: NodeId,
     machine: IpAddr,
+    guests: Vec<IpAddr>,
     maintenance: Maintenance,
     ends_at: Option<Time>,
+}
+
+impl MachineOrder {
+    fn covers(&self, member: IpAddr) -> bool {
+        share_machine(self.machine, member) || self.guests.contains(&member.to_canonical())
+    }
 }
 
 impl KnownAgents {
@@ -68,10 +75,10 @@ impl OwnInstances {
     /// Takes in what an agent says now. If it is gone, its maintenance of this machine holds until it is back, an
     /// operator ends it, or its time is up: the agent of a machine in maintenance is likely to stop.
     pub(crate) fn read_agent_notice(&mut self, agent: NodeId, notice: Option<AgentNotice>) {
-        let Some(AgentNotice { name, machine, maintenance, ends }) = notice else {
+        let Some(AgentNotice { name, machine, maintenance, ends, guests }) = notice else {
             self.agents.present.remove(&agent);
             let own = self.member.address;
-            return self.agents.orders.retain(|_, order| order.agent != agent || share_machine(order.machine, own));
+            return self.agents.orders.retain(|_, order| order.agent != agent || order.covers(own));
         };
         let KnownAgents { present, orders, .. } = &mut self.agents;
         if present.insert(agent, ends).is_some_and(|before| before != ends) {
@@ -80,14 +87,14 @@ impl OwnInstances {
         self.agents.orders.remove(&name);
         if let Some(maintenance) = maintenance {
             let ends_at = maintenance.ends_at(self.clock);
-            self.agents.orders.insert(name, MachineOrder { agent, machine, maintenance, ends_at });
+            self.agents.orders.insert(name, MachineOrder { agent, machine, guests, maintenance, ends_at });
         }
         self.follow_machine_orders();
     }
 
     pub(super) fn follow_machine_orders(&mut self) {
         self.agents.orders.retain(|_, order| order.ends_at.is_none_or(|at| at > self.clock.now));
-        let applies = |order: &&MachineOrder| share_machine(order.machine, self.member.address);
+        let applies = |order: &&MachineOrder| order.covers(self.member.address);
         let order = self.agents.orders.values().find(applies).filter(|_| !self.agents.ignores_orders);
         let maintenance = order.map(|order| order.maintenance.clone());
         if self.member.of_machine != maintenance {

@@ -7,6 +7,7 @@ use super::*;
 use crate::effect::{Input, InputError};
 use crate::membership::Generation;
 use crate::records::InstanceStatus;
+use crate::records::shared::AgentNotice;
 use crate::view::View;
 
 const LIMITED: Result<(), InputError> = Err(InputError::TooManyChanges { limit: 1 });
@@ -110,4 +111,33 @@ fn a_jump_of_the_wall_clock_does_not_end_a_maintenance() {
         own.end_due_maintenance();
         assert_eq!(own.record_of(own.get(&id).unwrap()).status == InstanceStatus::Passing, is_serving);
     }
+}
+
+/// The notice of an agent at 10.0.0.`host`. The member under test is at 10.0.0.1.
+fn notice(name: &str, host: u8) -> AgentNotice {
+    let machine = IpAddr::from([10, 0, 0, host]);
+    AgentNotice { name: name.into(), machine, maintenance: None, ends: 0, guests: Vec::new() }
+}
+
+fn patches() -> Maintenance {
+    Maintenance { reason: "patches".into(), until_ms: None }
+}
+
+fn is_out(own: &mut OwnInstances) -> bool {
+    !put(own, "a", 1).status.is_serving()
+}
+
+#[test]
+fn a_guest_that_an_agent_names_obeys_its_maintenance_also_while_the_agent_is_gone() {
+    let mut own = instances();
+    let mut of_host = AgentNotice { maintenance: Some(patches()), ..notice("host", 2) };
+    own.read_agent_notice(NodeId(2), Some(of_host.clone()));
+    assert!(!is_out(&mut own));
+    of_host.guests.push(own.address());
+    own.read_agent_notice(NodeId(2), Some(of_host));
+    assert!(is_out(&mut own));
+    own.read_agent_notice(NodeId(2), None);
+    assert!(is_out(&mut own));
+    own.read_agent_notice(NodeId(2), Some(notice("host", 2)));
+    assert!(!is_out(&mut own));
 }

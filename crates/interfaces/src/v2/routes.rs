@@ -8,8 +8,8 @@ use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
 use super::{
-    address_mismatches, connected, events, explain, forget, history, identity, key_owner, livez, measure, messaging,
-    openapi, patch, read, readyz, sources, tags, withheld, write,
+    address_mismatches, connected, events, explain, forget, history, identity, key_owner, livez, maintenance, measure,
+    messaging, openapi, patch, read, readyz, sources, tags, withheld, write,
 };
 
 /// The operations with one tag of the OpenAPI document.
@@ -83,6 +83,9 @@ fn of_agent() -> Vec<Operation> {
         Operation::new(Method::GET, "/v2/address-mismatches", address_mismatches::list)
             .about("addressMismatches", "The configured instances whose callers may not reach their program.")
             .answers::<AddressMismatchesJson>(),
+        Operation::new(Method::GET, "/v2/maintenance", maintenance::scope)
+            .about("maintenance_scope", "What the maintenance of a machine covers.")
+            .answers::<MaintenanceScopeJson>(),
         Operation::new(Method::GET, "/v2/config", read::config)
             .about("config", "The effective configuration, without secrets.")
             .with(&[ASKED_MEMBER])

@@ -132,6 +132,9 @@ impl AgentWrites {
     }
 
     pub(super) fn update_notice(&mut self) {
+        if self.machine_maintenance().is_none() {
+            self.guests.clear();
+        }
         if self.ledger.notice().is_some() {
             self.set_notice();
         }
@@ -140,7 +143,8 @@ impl AgentWrites {
     fn set_notice(&mut self) {
         let (name, maintenance) = (Arc::clone(&self.setup.name), self.machine_maintenance().cloned());
         let ends = self.maintenance_ends;
-        self.ledger.set_notice(AgentNotice { name, machine: self.own.address(), maintenance, ends });
+        let guests = self.guests.clone();
+        self.ledger.set_notice(AgentNotice { name, machine: self.own.address(), maintenance, ends, guests });
     }
 
     /// Withdraws an instance. The id of a shared one is removed at all agents.

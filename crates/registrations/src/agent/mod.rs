@@ -9,6 +9,7 @@
 //! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `entry_health`: what an entry takes along from agent to agent
 //! - `loopback`: the machine of an instance on loopback, and servers that listen only there
+//! - `guests`: the containers that the maintenance of the machine covers
 //! - `own_status`: the changed status of a configured instance
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
@@ -21,6 +22,7 @@ mod counts;
 mod default_check;
 mod draining;
 mod entry_health;
+mod guests;
 mod loopback;
 mod own_status;
 mod registering;
@@ -37,6 +39,7 @@ mod withholding;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash as _, Hasher};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 pub use access::MAPPING_GROUP;
@@ -120,6 +123,8 @@ pub struct AgentWrites {
     changed_statuses: BTreeMap<Key, ChangedStatus>,
     /// Whether the maintenance of the member is that of its whole machine.
     maintains_machine: bool,
+    /// See [`AgentNotice::guests`](tidings_core::ledger::AgentNotice::guests).
+    guests: Vec<IpAddr>,
     /// See [`AgentNotice::ends`](tidings_core::ledger::AgentNotice::ends).
     maintenance_ends: u8,
     /// Whether the ledger has read the headers of other agents as that of an agent.
@@ -156,6 +161,7 @@ impl AgentWrites {
             undoing: undoing::Undoing::default(),
             answers: answers::Answers::default(),
             maintains_machine: false,
+            guests: Vec::new(),
             maintenance_ends: 0,
             standing_in: standing_in::StandingIn::default(),
             withholding: withholding::Withholding::default(),

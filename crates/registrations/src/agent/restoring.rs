@@ -128,6 +128,7 @@ impl AgentWrites {
             }
             self.own.set_member_maintenance(saved.maintenance);
             self.maintains_machine = saved.is_of_machine;
+            self.guests = saved.guests;
             self.update_health(None);
         }
     }

@@ -282,6 +282,7 @@ impl AgentWrites {
         if id.is_member() {
             saved.maintenance = self.own.member_maintenance().cloned();
             saved.is_of_machine = self.machine_maintenance().is_some();
+            saved.guests.clone_from(&self.guests);
         } else if let Some(changes) = self.own.changes_of(id).filter(|_| !is_of_program) {
             saved.maintenance = changes.maintenance.clone();
             saved.set_weight = changes.weight;

@@ -436,3 +436,22 @@ fn the_changed_status_of_a_configured_instance_outlasts_the_restart_of_an_agent(
     put(&mut writes, configured(InstanceStatus::Warning)).unwrap();
     assert_eq!(writes.published(&w()).unwrap().status, InstanceStatus::Warning, "a new configuration wins");
 }
+
+#[test]
+fn a_guest_stays_named_over_a_restart_and_until_the_maintenance_ends() {
+    let [first, second] = [2, 3].map(|host: u8| IpAddr::from([172, 17, 0, host]));
+    let maintain = |writes: &mut AgentWrites, maintenance: Option<Maintenance>| {
+        assert!(writes.set_member_maintenance(maintenance, MaintenanceReach::Machine, &WriteRights::OPEN).is_ok());
+    };
+    let mut before = restarted(Vec::new());
+    before.name_guests(&[first]);
+    assert!(before.guests().is_empty());
+    maintain(&mut before, Some(Maintenance { reason: "patches".into(), until_ms: None }));
+    before.name_guests(&[first]);
+    before.name_guests(&[second]);
+    let mut writes = restarted(before.saved_row(&Key::member()).into_iter().collect());
+    writes.announce_agent();
+    assert_eq!(writes.ledger.notice().unwrap().guests, [second, first]);
+    maintain(&mut writes, None);
+    assert!(writes.ledger.notice().unwrap().guests.is_empty());
+}

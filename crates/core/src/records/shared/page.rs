@@ -13,6 +13,9 @@ pub const HEADER_PAGE: u16 = 0;
 /// The most pages of one agent. They fit into its records beside its instances, and hold all statements at the limits.
 pub const PAGES_MAX: u16 = 900;
 
+/// The most guests that the maintenance of one machine covers.
+pub const GUESTS_MAX: usize = 128;
+
 /// The content of one record.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct LedgerPage {
@@ -39,6 +42,10 @@ pub struct AgentNotice {
     pub maintenance: Option<Maintenance>,
     /// Changes whenever an operator ends the maintenance of the machine. That also ends one of an agent that is gone.
     pub ends: u8,
+    /// During that maintenance, the addresses of the members behind the machine's own bridges. On the wire it is a
+    /// field of the page, so that earlier releases skip it.
+    #[serde(skip)]
+    pub guests: Vec<IpAddr>,
 }
 
 /// A maintenance, by the wall clock of one member.
