@@ -1,6 +1,7 @@
 """The maintenance of a machine covers all programs that run on it, and no others."""
 
 import os
+import signal
 
 import pytest
 from harness.hosts import Host
@@ -56,3 +57,18 @@ def test_it_covers_the_containers_behind_its_own_bridge_whenever_they_start(host
     assert b.passing("far") == [B]
     a.cli("maint", "off")
     until("both are back", lambda: b.passing("cart") and b.passing("late"))
+
+
+def test_it_covers_a_program_that_starts_while_the_agent_is_stopped(hosts):
+    a, b = hosts
+    until("the agents know each other", lambda: A in b.http("/v2/members"))
+    a.cli("maint", "on", "--reason", "patches")
+    a.agent.stop(signal.SIGTERM)
+    until("doctor lists the order", lambda: f"{A} of a" in b.cli("doctor"))
+    run(a, "web", A)
+    until("the program is out", lambda: "patches" in (b.http("/v2/services/web") or ""))
+    a.start("heir", "--join", B, "--data-dir", "heir").wait_until_ready()
+    until("the new agent knows the order", lambda: f"{A} of a" in a.cli("doctor"))
+    assert b.passing("web") == []
+    a.cli("maint", "off")
+    until("it is back", lambda: b.passing("web") == [A])

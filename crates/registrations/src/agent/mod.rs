@@ -9,7 +9,7 @@
 //! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `entry_health`: what an entry takes along from agent to agent
 //! - `loopback`: the machine of an instance on loopback, and servers that listen only there
-//! - `guests`: the containers that the maintenance of the machine covers
+//! - `guests`: the containers that the maintenance of the machine covers; `repeating`: that of absent agents
 //! - `own_status`: the changed status of a configured instance
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
@@ -26,6 +26,7 @@ mod guests;
 mod loopback;
 mod own_status;
 mod registering;
+mod repeating;
 mod restoring;
 mod saving;
 mod sessions;
@@ -404,7 +405,7 @@ impl MemberWrites for AgentWrites {
         }
         self.withhold_entries_of_revoked(node, reports);
         follow_node(node, reports, &mut self.own, &mut self.ledger);
-        if self.ledger.notice().is_some_and(|notice| notice.machine != self.own.address()) {
+        if self.is_notice_outdated() {
             self.update_notice();
         }
         self.free_records = node.free_records();

@@ -30,8 +30,8 @@ use self::members::{
 };
 use self::restart::{about_restart, has_data_dir};
 use self::services::{
-    about_addresses, about_failover, about_gone_services, about_maintenance, about_marks, about_mismatches,
-    about_own_maintenance, about_services, about_weights, path_of_notable_instances,
+    about_absent_agents, about_addresses, about_failover, about_gone_services, about_maintenance, about_marks,
+    about_mismatches, about_own_maintenance, about_services, about_weights, path_of_notable_instances,
 };
 use self::shared::about_shared;
 use super::Common;
@@ -47,7 +47,7 @@ use crate::output::faults::MemberFaults;
 pub(super) use crate::output::notices::{NAMED_MAX, named};
 use crate::output::{Output, table};
 use tidings_agent_runtime::fallback::END_OF_WAIT;
-use tidings_agent_runtime::v2::{AgentJson, IdentityJson, MembersJson};
+use tidings_agent_runtime::v2::{AgentJson, IdentityJson, MaintenanceScopeJson, MembersJson};
 
 /// An answer of the agent that takes longer than this is reported as slow.
 const SLOW: Duration = Duration::from_millis(500);
@@ -239,6 +239,10 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     } else {
         let path = path_of_notable_instances();
         examine(&mut report, api, "addresses", &path, &[about_addresses, about_marks, about_maintenance]).await?;
+    }
+    // An agent of 0.2.0 lacks this route.
+    if let Ok(scope) = api.read::<MaintenanceScopeJson>("/v2/maintenance").await {
+        about_absent_agents(&mut report, &scope);
     }
     examine(&mut report, api, "listeners", "/v2/address-mismatches", &[about_mismatches]).await?;
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
