@@ -199,7 +199,8 @@ fn reason_to_wait(registry: &Registry, fixed: &[Instance]) -> Option<String> {
         return (!fixed.is_empty()).then(|| "none of its join targets has answered".to_owned());
     }
     let named: Vec<_> = awaited.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-    let more = if awaited.len() > NAMED_MAX { format!(" and {} more", awaited.len() - NAMED_MAX) } else { String::new() };
+    let more =
+        if awaited.len() > NAMED_MAX { format!(" and {} more", awaited.len() - NAMED_MAX) } else { String::new() };
     Some(format!("it waits for the members of its last run, at {}{more}", named.join(", ")))
 }
 

@@ -52,7 +52,8 @@ impl RuleBook {
     /// The default policy, without revocations. `operators` are patterns.
     pub fn new(cluster: &str, operators: &[impl AsRef<str>]) -> Self {
         let operators = operators.iter().map(|one| IdentityName::new(cluster, one.as_ref()).to_string()).collect();
-        let access = Arc::new(AccessRules { rules: ClusterRules::default(), operators, aside: ClusterRules::default() });
+        let access =
+            Arc::new(AccessRules { rules: ClusterRules::default(), operators, aside: ClusterRules::default() });
         Self { cluster: cluster.into(), in_force: Vec::new(), reserve: Vec::new(), access, hash: 0 }
     }
 

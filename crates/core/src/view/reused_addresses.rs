@@ -70,7 +70,9 @@ impl ReusedAddresses {
             let by_address = by_address.get_or_insert_with(|| instances_by_address(all.get(member)));
             let Some(there) = by_address.get_mut(&listed.address) else { continue };
             // A kept instance gets no calls beside a healthy one of its service, and two members may list one server.
-            for former in there.extract_if(.., |former| !instance.is_serving() || former.service() != instance.service()) {
+            for former in
+                there.extract_if(.., |former| !instance.is_serving() || former.service() != instance.service())
+            {
                 self.displaced.entry(*member).or_default().insert(former.id().clone());
                 newly_displaced.push((*member, former.id().clone()));
             }

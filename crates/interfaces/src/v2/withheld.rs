@@ -39,7 +39,9 @@ pub(super) async fn release(State(http): State<Arc<HttpState>>) -> Result<Respon
     let folders = http.services.set_aside().len();
     let released = http.registry.seam().release_aside().await?;
     released.map_err(|error| ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
-    Ok(done(if folders == 0 { "nothing is set aside at this agent" } else { "the saved state is in use again" }.to_owned()))
+    Ok(done(
+        if folders == 0 { "nothing is set aside at this agent" } else { "the saved state is in use again" }.to_owned(),
+    ))
 }
 
 fn entry_json(entry: &WithheldEntry) -> WithheldEntryJson {

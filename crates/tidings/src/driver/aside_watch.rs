@@ -56,7 +56,8 @@ impl AsideWatch {
         let still_own = self.undecided_id.take_if(|_| has_only_revoked);
         let is_due = |(folder, since): &mut (AsideState, Option<Time>)| {
             *since = knows_present(folder).then(|| since.unwrap_or(now));
-            since.is_some_and(|since| now.since(since) >= PRESENT_FOR) || (still_own.is_some() && folder.own == still_own)
+            since.is_some_and(|since| now.since(since) >= PRESENT_FOR)
+                || (still_own.is_some() && folder.own == still_own)
         };
         self.folders.extract_if(.., is_due).map(|(folder, _)| folder).collect()
     }

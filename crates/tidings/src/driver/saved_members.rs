@@ -66,7 +66,11 @@ mod tests {
     }
 
     fn addresses(known: &[(NodeId, SocketAddr)], sought: &[u16]) -> MemberAddresses {
-        MemberAddresses { ending: Vec::new(), known: known.to_vec(), sought: sought.iter().map(|port| at(0, *port).1).collect() }
+        MemberAddresses {
+            ending: Vec::new(),
+            known: known.to_vec(),
+            sought: sought.iter().map(|port| at(0, *port).1).collect(),
+        }
     }
 
     #[test]

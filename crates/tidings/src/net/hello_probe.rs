@@ -53,7 +53,11 @@ impl<'a> HelloProbe<'a> {
     }
 
     /// Like [`ask`](Self::ask), and also returns the other members that fit into the answer.
-    pub(crate) async fn ask_for_members(&mut self, size: HelloSize, each_max: Duration) -> io::Result<(Peer, Vec<Peer>)> {
+    pub(crate) async fn ask_for_members(
+        &mut self,
+        size: HelloSize,
+        each_max: Duration,
+    ) -> io::Result<(Peer, Vec<Peer>)> {
         let socket = ConnectedPort::open(self.to).await?;
         let cookie = self.me.nonce.wrapping_add(self.sent);
         for _ in 0..TRIES {

@@ -143,7 +143,8 @@ impl DataDir {
         let unsaved_cluster = (!saved_cluster::check(path, cluster)?).then(|| cluster.to_owned());
         super::json_files::convert(path, now)?;
         let memory = ClusterMemory::default();
-        let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster, memory };
+        let mut dir =
+            Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster, memory };
         let (mut before, mut address, mut peers) = (None, SavedAddress::default(), Vec::new());
         for entry in dir.recover(MEMBER, now)? {
             match entry {

@@ -122,7 +122,12 @@ impl SavedView {
 impl DataDir {
     /// Reads the saved view, without the members that are `gone`. Returns `None` if no view is saved, or if it is older
     /// than [`SAVED_AGE_MAX`].
-    pub(crate) fn saved_view(&mut self, has_identity: bool, gone: &[NodeId], now: u64) -> Result<Option<SavedView>, DataDirError> {
+    pub(crate) fn saved_view(
+        &mut self,
+        has_identity: bool,
+        gone: &[NodeId],
+        now: u64,
+    ) -> Result<Option<SavedView>, DataDirError> {
         let owners = has_identity.then(|| self.saved_owners(now)).transpose()?;
         let path = self.path().join(VIEW_FILE);
         restrict(&path);

@@ -54,7 +54,8 @@ impl Node {
 
     /// Reports each remaining agent as if it announced its restart and left now. Call it when the member has joined.
     pub(in crate::node) fn await_agents_before_restart(&mut self, now: Time, out: &Outbox) {
-        for (owner, AgentBeforeRestart { member, until, instances }) in std::mem::take(&mut self.reports.agents_before.0)
+        for (owner, AgentBeforeRestart { member, until, instances }) in
+            std::mem::take(&mut self.reports.agents_before.0)
         {
             let has_successor = self.roster.is_present_at(member.peer.addr);
             if until <= now || has_successor || self.roster.get(owner).is_some() {

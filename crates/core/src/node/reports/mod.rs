@@ -5,9 +5,9 @@
 
 mod batches;
 pub(super) mod imports;
-mod joint_restart;
 #[cfg(test)]
 mod imports_tests;
+mod joint_restart;
 mod pages;
 pub(super) mod restart;
 #[cfg(test)]
