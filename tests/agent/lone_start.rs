@@ -233,6 +233,18 @@ fn shared_instances_stay_in_their_cluster_until_they_are_released() {
     production.until("/v2/services/db", 200);
 }
 
+#[test]
+fn a_single_agent_that_gets_seeds_which_name_it_keeps_its_shared_instances() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let a = Agent::start("a", dir.path(), &[]);
+    let db = json!({"Node": "db", "Address": "192.0.2.1", "Service": {"Service": "db", "Port": 5432}});
+    assert_eq!(request(&a.http, "PUT", "/v1/catalog/register", "", &db).expect("it answers").0, 200);
+    let (own, (_silent, other)) = (a.addr.clone(), silent());
+    a.stop();
+    let seeds = ["--bind", &own, "--join", &own, "--join", &other, "--join-policy", "warn", "--join-timeout", "100ms"];
+    Agent::start("a", dir.path(), &seeds).until("/v2/services/db", 200);
+}
+
 #[cfg(unix)]
 #[test]
 fn the_first_agent_back_from_a_joint_restart_has_the_services_of_the_other() {

@@ -49,7 +49,7 @@ enum WithheldSubcommand {
     Register(WithheldChoiceArgs),
     /// Delete withheld entries at this agent
     Discard(WithheldChoiceArgs),
-    /// Use the members, shared instances and rules that the agent has set aside as those of another cluster
+    /// Use the members, shared instances and rules that the agent last set aside as those of another cluster
     Release,
 }
 

@@ -317,9 +317,9 @@ fn instance_writes() -> Vec<Operation> {
             .answers::<WithheldOutcomeJson>()
             .fails(&[404]),
         Operation::new(Method::POST, "/v2/withheld/release", withheld::release)
-            .about("release_aside", "Use the saved state of earlier clusters in this one.")
+            .about("release_aside", "Use the state that was set aside last in this cluster.")
             .details(
-                "The agent publishes their shared instances and rules, and contacts their members. If those still run \
+                "The agent publishes its shared instances and rules, and contacts its members. If those still run \
                  with the same key, the clusters merge.",
             )
             .answers::<DoneJson>()

@@ -47,6 +47,7 @@ impl AsideWatch {
         let knows_present = |folder: &AsideState| present.iter().any(|peer| folder.members.contains(&peer.id));
         // Other members that move here must not take this one for a sign of their earlier cluster.
         if let Some(id) = self.undecided_id.take_if(|_| !present.is_empty())
+            && !self.has_same_seeds
             && !self.folders.iter().any(|(folder, _)| folder.own == Some(id) && knows_present(folder))
         {
             let _ = effects.handle_input(Input::TakeNewId);
@@ -62,10 +63,10 @@ impl AsideWatch {
         self.folders.extract_if(.., is_due).map(|(folder, _)| folder).collect()
     }
 
-    /// For an operator's release.
-    pub(super) fn take_all(&mut self) -> Vec<AsideState> {
+    /// For an operator's release. An older folder may be of a third cluster.
+    pub(super) fn take_latest(&mut self) -> Vec<AsideState> {
         self.undecided_id = None;
-        std::mem::take(&mut self.folders).into_iter().map(|(folder, _)| folder).collect()
+        self.folders.pop().into_iter().map(|(folder, _)| folder).collect()
     }
 }
 

@@ -345,7 +345,7 @@ async fn save_changes(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::saved_view::SAVED_AGE_MAX;
+    use crate::store::saved_view::{SAVED_AGE_MAX, SavedView};
     use tidings_core::effect::Event;
     use tidings_core::membership::{Generation, Member};
     use tidings_core::records::Instance;
@@ -360,23 +360,10 @@ mod tests {
         view.apply(&Event::ServiceUp { owner: NodeId(2), instance: Arc::new(Instance::new("web", addr).unwrap()) });
         view.publish();
         view.set_ready();
-        let mut config = Config {
-            cluster: "test".into(),
-            name: "me".into(),
-            zone: "".into(),
-            addr,
-            id: NodeId(1),
-            epoch: 1,
-            nonce: 2,
-            seed: 3,
-            seeds: Vec::new(),
-            must_join: false,
-            remembered: Vec::new(),
-            tuning: Default::default(),
-        };
-        let (path, panics) = (folder.path().to_owned(), Panics::new(Arc::new(|_, _| ())));
-        let (writer, _) =
-            DataDirWriter::open(path, &mut config, &mut Trust::default(), view.reader(), &panics).unwrap();
+        let (dir, start) = DataDir::open("test", folder.path(), NodeId(1), unix_ms() / 1_000).unwrap();
+        let opened = OpenedDataDir { dir, start, rules: Vec::new(), configured: None };
+        let panics = Panics::new(Arc::new(|_, _| ()));
+        let writer = DataDirWriter::start(opened, &Trust::default(), view.reader(), &panics);
         let mut writes = writer.figures.rules_written.subscribe();
         let mut wait_for_write = async || {
             tokio::time::timeout(SAVED_AGE_MAX / 2, writes.changed()).await.expect("a write begins").unwrap();

@@ -565,7 +565,7 @@ impl Driver {
             DriverCommand::Import(inputs, done) => drop(done.send(self.effects.handle_all(inputs))),
             DriverCommand::SetRestart(phase) => self.set_restart(phase),
             DriverCommand::ReleaseAside(done) => {
-                let folders = self.aside.take_all();
+                let folders = self.aside.take_latest();
                 let _ = done.send(self.release(folders));
             }
             DriverCommand::ForgetSavedMembers => {

@@ -44,6 +44,13 @@ pub(super) struct Enquiry<'a> {
 }
 
 impl Enquiry<'_> {
+    /// Whether the member is one of the seeds and has saved no member of another machine: its cluster grows from here.
+    pub(super) fn is_founder(&self, seeds: &[SocketAddr], saved: &[(NodeId, SocketAddr)]) -> bool {
+        let is_on_this_machine = on_this_machine();
+        seeds.iter().any(|seed| is_on_this_machine(seed) && seed.port() == self.local.port())
+            && saved.iter().all(|(_, addr)| is_on_this_machine(addr))
+    }
+
     /// Ends with the first answer that names a member of `saved`. An answer names its sender and some other members.
     pub(super) async fn ask_seeds(&self, seeds: &[SocketAddr], saved: &SortedSet<NodeId>) -> SeedsCluster {
         let is_on_this_machine = on_this_machine();

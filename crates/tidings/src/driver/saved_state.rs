@@ -55,11 +55,13 @@ pub(super) async fn open(
     let enquiry = Enquiry { cluster: &plan.cluster, trust: &plan.trust, local: config.addr, now };
     let stated = hash_of_seeds(if plan.has_named_targets { &plan.join } else { &[] });
     let has_same_seeds = dir.memory.seeds.is_none_or(|last| last == stated);
-    if plan.has_named_targets {
+    // Releases before 0.3.0 have saved too few members to tell one cluster from another.
+    if plan.has_named_targets && dir.memory.seeds.is_some() {
         let found = ask_if_needed(&enquiry, seeds, &dir, &start, has_same_seeds).await;
         if found == SeedsCluster::KnowsNoSavedMember || (found == SeedsCluster::Silent && !has_same_seeds) {
-            // With identities, only the join shows whether a seed is revoked.
-            if found == SeedsCluster::KnowsNoSavedMember && plan.trust.identity.is_none() {
+            // Under the same seeds, the saved members may still come, and must recognise this one. With identities, only
+            // the join shows whether a seed is revoked.
+            if found == SeedsCluster::KnowsNoSavedMember && !has_same_seeds && plan.trust.identity.is_none() {
                 start.id = config.id;
             }
             set_aside(&mut dir, &mut start, stated)?;
@@ -104,6 +106,9 @@ async fn ask_if_needed(
     let mut saved = SortedSet::new();
     saved.extend(start.peers.iter().map(|(id, _)| *id).chain(dir.memory.departed.iter().copied()));
     if saved.is_empty() && (has_same_seeds || !dir.has_writes_of_cluster()) {
+        return SeedsCluster::KnowsSavedMember;
+    }
+    if enquiry.is_founder(seeds, &start.peers) {
         return SeedsCluster::KnowsSavedMember;
     }
     saved.insert(enquiry.trust.member_id(start.id));

@@ -48,9 +48,14 @@ impl AsideState {
         read_rules(&self.path)
     }
 
-    /// Hands the folder to the agent, or deletes it if it has nothing for one.
+    /// Hands the folder to the agent, or deletes it if it has nothing for one. Its rules stay beside it, because the
+    /// member may not have taken them.
     pub(crate) fn mark_released(&self) -> Result<(), DataDirError> {
         let name = self.path.file_name().unwrap_or_default().to_string_lossy().replacen(ASIDE, RELEASED, 1);
+        if has_any(&self.path, &[RULES_FILE]) {
+            let kept = self.path.with_file_name(format!("{RULES_FILE}.{name}"));
+            fs::rename(self.path.join(RULES_FILE), kept).map_err(io_error("release", &self.path))?;
+        }
         let result = match has_any(&self.path, &[SERVICES, UNSPLIT_SERVICES]) || has_any(&self.path, &SHARED_FILES) {
             true => fs::rename(&self.path, self.path.with_file_name(name)),
             false => fs::remove_dir_all(&self.path),
