@@ -372,7 +372,10 @@ fn any_event() -> impl Strategy<Value = Event> {
     let id = prop::sample::select(vec!["a", "b", "c"]);
     let parts = (1..5_u64, services, id, statuses, reasons, prop::sample::select(states.to_vec()));
     (parts, 0..8_u8).prop_map(|((owner, service, id, status, reason, state), kind)| {
-        let instance = Arc::new(Instance::clone(&instance(service, id)).with_status(status));
+        let mut instance = Instance::clone(&instance(service, id)).with_status(status);
+        // The members share a machine, so each has its own port.
+        instance.address.port += u16::try_from(owner).expect("a small number");
+        let instance = Arc::new(instance);
         match kind {
             0 => Event::MemberUp(member(owner, MemberState::Reachable)),
             1 => Event::MemberChanged(member(owner, state)),

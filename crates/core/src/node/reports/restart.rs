@@ -259,10 +259,9 @@ mod tests {
     fn healthy_at_joiner(mut nodes: TestNodes) -> [usize; 2] {
         let owner = crate::membership::Peer { nonce: 0, ..nodes.node(2).peer() };
         leave(&mut nodes);
-        nodes.start(config(3, 1, &[1]));
         let instance = Arc::new(Instance::new("web", addr(81)).expect("valid").with_id("a"));
         let saved = InstanceBeforeRestart { owner, name: "n2".into(), zone: "".into(), within: WITHIN, instance };
-        nodes.handle_input(addr(3), Input::KeepIfRestarting(Box::new(saved))).expect("accepted");
+        nodes.start_with(config(3, 1, &[1]), Input::KeepIfRestarting(Box::new(saved)));
         [Duration::from_secs(1), WITHIN].map(|wait| {
             nodes.run(wait);
             let mut view = View::new();
