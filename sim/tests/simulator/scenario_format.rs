@@ -118,7 +118,7 @@ fn a_mistake_in_the_regions_is_reported_with_its_line() {
     for (tail, expected) in [
         (
             "[region]",
-            "x:4: unknown field `region`, expected one of `mode`, `lasts`, `known_to_fail`, `drawn`, `topology`, `regions`",
+            "x:4: unknown field `region`, expected one of `mode`, `lasts`, `known_to_fail`, `drawn`, `baseline`, `topology`",
         ),
         ("[regions]\nnames = \"eu\"", "x:5: there must be 2 to 8 regions, not 1"),
         ("[regions]\nnames = \"eu, eu\"", "x:5: names has \"eu\" twice"),
