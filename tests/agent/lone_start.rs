@@ -6,11 +6,11 @@ use std::path::Path;
 use std::process::Stdio;
 
 use crate::support;
-use crate::support::PATIENCE;
 use crate::support::blocking::block_on;
 use crate::support::polling::eventually;
 use crate::support::process::{ANY_PORT, Process, node, output, tidings_at};
 use crate::support::request::request;
+use crate::support::{PATIENCE, cluster};
 use serde_json::{Value, json};
 
 const NO_ERROR: u8 = 0;
@@ -204,7 +204,8 @@ fn a_member_of_this_machine_whose_port_refuses_is_not_awaited() {
 #[test]
 fn an_agent_that_its_seed_refuses_never_says_no_such_service() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (_other, seed) = Process::node("b", &["--cluster", "another"]);
+    let other_cluster = format!("not-{}", cluster());
+    let (_other, seed) = Process::node("b", &["--cluster", &other_cluster]);
     let a = Agent::start("a", dir.path(), &["--join", &seed, "--join-policy", "warn", "--join-timeout", "2s"]);
     assert_eq!((a.get("/v2/services/other").0, a.resolve("other")), (500, (SERVFAIL, 0)));
 }

@@ -22,7 +22,8 @@ impl LocalServices {
     }
 }
 
-/// If the member has just set state aside, removes the shared instances from the file of services. The folder has a copy.
+/// If the member has just set state aside, removes the shared instances from the file of services.
+/// The folder has a copy.
 pub(super) fn split_services(dir: &Path, unix_s: u64) -> Result<(), DataDirError> {
     let folders = aside_folders(dir).into_iter().chain(released_folders(dir));
     for copy in folders.map(|folder| folder.join(UNSPLIT_SERVICES)).filter(|copy| copy.exists()) {

@@ -59,8 +59,8 @@ pub(super) async fn open(
     if plan.has_named_targets && dir.memory.seeds.is_some() {
         let found = ask_if_needed(&enquiry, seeds, &dir, &start, has_same_seeds).await;
         if found == SeedsCluster::KnowsNoSavedMember || (found == SeedsCluster::Silent && !has_same_seeds) {
-            // Under the same seeds, the saved members may still come, and must recognise this one. With identities, only
-            // the join shows whether a seed is revoked.
+            // Under the same seeds, the saved members may still come, and must recognise this one. With identities,
+            // only the join shows whether a seed is revoked.
             if found == SeedsCluster::KnowsNoSavedMember && !has_same_seeds && plan.trust.identity.is_none() {
                 start.id = config.id;
             }
