@@ -13,7 +13,6 @@ mod history;
 mod identity;
 pub(super) mod json;
 mod key_owner;
-mod maintenance;
 mod measure;
 mod measure_workload;
 pub(super) mod messaging;
