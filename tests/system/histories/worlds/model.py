@@ -197,7 +197,7 @@ class Model:
         return machine.is_order_new or (machine.in_maintenance and not unit.is_steady and not machine.witnesses)
 
     def must_have_entry(self, name):
-        """data-directory.md: entries are on the disks of agents, and are set aside among unknown members."""
+        """shared-instances.md: entries are on the disks of agents, so a replaced or moved machine may take the last."""
         cluster = self.clusters[name]
         is_whole = len(self.agents(name)) == len(self.machines_of(name)) and not cluster.has_changed_machines
         return is_whole or any(machine.has_view for machine in cluster.carriers)
