@@ -30,6 +30,7 @@ GET /v1/sd/prometheus?service=service-0
 GET /v2/openapi.json
 GET /v2/agent
 GET /v2/address-mismatches
+GET /v2/maintenance
 GET /v2/config
 GET /v2/stats
 GET /v2/members

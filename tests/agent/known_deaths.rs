@@ -185,7 +185,7 @@ fn the_last_member_forgets_silent_ones_only_if_forced() {
 fn a_silent_member_that_is_down_is_kept_and_a_fault_until_it_is_forgotten() {
     let flags = ["--tuning", "evict_after=2s"];
     let (agent, http, _others) = cluster(&flags);
-    let services = ["--service", "id=1,name=web,addr=127.0.0.1:1", "--service", "id=2,name=web,addr=127.0.0.1:2"];
+    let services = ["--service", "id=1,name=web,addr=127.0.0.1:3", "--service", "id=2,name=web,addr=127.0.0.1:2"];
     let (silent, _) = Process::node("e", &[&["--join", &addr_of(&http, "a")], &services[..], &flags].concat());
     for _ in 0..2 {
         agent.until("service_up", |line| line["member"] == "e");

@@ -6,12 +6,12 @@ use std::path::Path;
 use std::process::Stdio;
 
 use crate::support;
-use crate::support::PATIENCE;
 use crate::support::blocking::block_on;
 use crate::support::polling::eventually;
 use crate::support::process::{ANY_PORT, Process, node, output, tidings_at};
 use crate::support::request::request;
-use serde_json::Value;
+use crate::support::{PATIENCE, cluster};
+use serde_json::{Value, json};
 
 const NO_ERROR: u8 = 0;
 const SERVFAIL: u8 = 2;
@@ -101,14 +101,23 @@ fn header(mut stream: TcpStream, name: &str) -> String {
     value.unwrap_or_else(|| panic!("no {name} in {response}")).to_owned()
 }
 
-/// The data directory of the agent `a`, whose only other member offered `payments` and was killed after `a` stopped.
-fn after_a_cluster() -> tempfile::TempDir {
+/// An agent `a` that has stopped. Its only other member offered `payments`, and was killed afterwards.
+struct AfterCluster {
+    dir: tempfile::TempDir,
+    /// The address of that member, and the join target of `a`.
+    seed: String,
+    /// Keeps that address silent, as on a machine that is off.
+    silent: UdpSocket,
+}
+
+fn after_a_cluster() -> AfterCluster {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (_b, seed) = Process::node("b", &PAYMENTS);
+    let (b, seed) = Process::node("b", &PAYMENTS);
     let a = Agent::start("a", dir.path(), &["--join", &seed]);
     a.until("/v2/services/payments", 200);
     a.stop();
-    dir
+    drop(b);
+    AfterCluster { dir, silent: UdpSocket::bind(&seed).expect("the port is free again"), seed }
 }
 
 /// A join target that never answers.
@@ -120,10 +129,10 @@ fn silent() -> (UdpSocket, String) {
 
 #[test]
 fn an_agent_that_reaches_none_of_its_members_never_says_no_such_service() {
-    let (_silent, seed) = silent();
-    let warn = ["--join", &seed, "--join-policy", "warn", "--join-timeout", "100ms"];
-    for join in [&warn[..], &[]] {
-        let dir = after_a_cluster();
+    for has_target in [true, false] {
+        let AfterCluster { dir, seed, silent: _silent } = after_a_cluster();
+        let warn = ["--join", &seed, "--join-policy", "warn", "--join-timeout", "100ms"];
+        let join = if has_target { &warn[..] } else { &[] };
         let a = Agent::start("a", dir.path(), &[join, &["--service", "name=own,addr=127.0.0.1:82"]].concat());
         let watch = Process::start(&mut tidings_at(&a.http, &["watch", "later"]));
         assert_eq!((a.stale_port("payments"), a.stale_port("own")), (81.into(), 82.into()));
@@ -170,18 +179,117 @@ fn an_agent_that_expects_no_member_knows_its_cluster() {
 }
 
 #[test]
-fn without_its_file_of_members_an_agent_starts_a_new_cluster() {
-    let dir = after_a_cluster();
-    std::fs::remove_file(dir.path().join("member.jsonl")).expect("it is there");
+fn an_agent_says_why_it_waits_and_one_command_ends_the_wait() {
+    let AfterCluster { dir, seed, silent: _silent } = after_a_cluster();
+    let a = Agent::start("a", dir.path(), &[]);
+    let (code, findings, _) = output(&mut tidings_at(&a.http, &["doctor"]));
+    assert!(code != Some(0) && findings.contains(&seed), "{findings}");
+    assert_eq!(output(&mut tidings_at(&a.http, &["forget", "--unreachable", "--force"])).0, Some(0));
+    a.assert_says_no_such_service();
+    assert_eq!(a.get("/v2/services/payments").0, 404);
+    a.stop();
+    Agent::start("a", dir.path(), &[]).assert_says_no_such_service();
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_member_of_this_machine_whose_port_refuses_is_not_awaited() {
+    let AfterCluster { dir, silent, .. } = after_a_cluster();
+    drop(silent);
     let a = Agent::start("a", dir.path(), &[]);
     a.assert_says_no_such_service();
     assert_eq!(a.get("/v2/services/payments").0, 404);
 }
 
 #[test]
+fn an_agent_that_its_seed_refuses_never_says_no_such_service() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let other_cluster = format!("not-{}", cluster());
+    let (_other, seed) = Process::node("b", &["--cluster", &other_cluster]);
+    let a = Agent::start("a", dir.path(), &["--join", &seed, "--join-policy", "warn", "--join-timeout", "2s"]);
+    assert_eq!((a.get("/v2/services/other").0, a.resolve("other")), (500, (SERVFAIL, 0)));
+}
+
+#[test]
+fn shared_instances_stay_in_their_cluster_until_they_are_released() {
+    let [staging_dir, production_dir, dir] = [(); 3].map(|()| tempfile::tempdir().expect("a directory"));
+    let staging = Agent::start("staging", staging_dir.path(), &[]);
+    let production = Agent::start("production", production_dir.path(), &[]);
+    let laptop = Agent::start("laptop", dir.path(), &["--join", &staging.addr]);
+    let db = json!({"Node": "db", "Address": "192.0.2.1", "Service": {"Service": "db", "Port": 5432}});
+    assert_eq!(request(&laptop.http, "PUT", "/v1/catalog/register", "", &db).expect("it answers").0, 200);
+    staging.until("/v2/services/db", 200);
+    laptop.stop();
+
+    let laptop = Agent::start("laptop", dir.path(), &[&["--join", &production.addr][..], &PAYMENTS].concat());
+    production.until("/v2/services/payments", 200);
+    for agent in [&laptop, &production] {
+        assert_eq!((agent.get("/v2/services/db").0, agent.get("/v2/members/staging").0), (404, 404));
+    }
+    let (_, findings, _) = output(&mut tidings_at(&laptop.http, &["doctor"]));
+    assert!(findings.contains("aside-"), "{findings}");
+
+    drop(staging);
+    assert_eq!(output(&mut tidings_at(&laptop.http, &["withheld", "release"])).0, Some(0));
+    production.until("/v2/services/db", 200);
+}
+
+#[test]
+fn a_single_agent_that_gets_seeds_which_name_it_keeps_its_shared_instances() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let a = Agent::start("a", dir.path(), &[]);
+    let db = json!({"Node": "db", "Address": "192.0.2.1", "Service": {"Service": "db", "Port": 5432}});
+    assert_eq!(request(&a.http, "PUT", "/v1/catalog/register", "", &db).expect("it answers").0, 200);
+    let (own, (_silent, other)) = (a.addr.clone(), silent());
+    a.stop();
+    let seeds = ["--bind", &own, "--join", &own, "--join", &other, "--join-policy", "warn", "--join-timeout", "100ms"];
+    Agent::start("a", dir.path(), &seeds).until("/v2/services/db", 200);
+}
+
+#[cfg(unix)]
+#[test]
+fn the_first_agent_back_from_a_joint_restart_has_the_services_of_the_other() {
+    let [seed_dir, a_dir, b_dir] = [(); 3].map(|()| tempfile::tempdir().expect("a directory"));
+    let seed = Agent::start("seed", seed_dir.path(), &[]);
+    let join = ["--join", seed.addr.as_str(), "--restart-timeout", "10m"];
+    let a = Agent::start("a", a_dir.path(), &[&join[..], &PAYMENTS].concat());
+    let b = Agent::start("b", b_dir.path(), &join);
+    b.until("/v2/services/payments", 200);
+    let mut silent = Vec::new();
+    for agent in [a, b] {
+        agent.process.signal("USR2");
+        assert!(agent.process.end().success());
+        silent.push(UdpSocket::bind(&agent.addr).expect("the port is free again"));
+    }
+    let b = Agent::start("b", b_dir.path(), &join);
+    assert_eq!(b.get("/v1/health/service/payments?passing").1.as_array().map(Vec::len), Some(1));
+}
+
+#[test]
+fn a_cluster_file_that_a_power_cut_has_left_as_zeros_is_written_again() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    Agent::start("a", dir.path(), &[]).stop();
+    let path = dir.path().join("cluster");
+    let whole = std::fs::read(&path).expect("it was saved");
+    std::fs::write(&path, vec![0; whole.len()]).expect("it is written");
+    Agent::start("a", dir.path(), &[]).stop();
+    assert_eq!(std::fs::read(&path).expect("it is there"), whole);
+}
+
+#[cfg(unix)]
+#[test]
+fn a_named_pipe_in_the_data_directory_is_refused() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let made = std::process::Command::new("mkfifo").arg(dir.path().join("services.jsonl")).status();
+    assert!(made.expect("it runs").success());
+    let (code, _, stderr) = output(node("a", &["--http", ANY_PORT, "--data-dir"]).arg(dir.path()));
+    assert!(code != Some(0) && stderr.contains("named pipe"), "{stderr}");
+}
+
+#[test]
 fn the_fixed_list_is_the_last_source() {
     let fixed = ["--fallback", "name=payments,addr=127.0.0.1:91", "--fallback", "name=Db,addr=127.0.0.1:92"];
-    let dir = after_a_cluster();
+    let AfterCluster { dir, silent: _silent, .. } = after_a_cluster();
     let a = Agent::start("a", dir.path(), &fixed);
     assert_eq!((a.stale_port("payments"), a.stale_port("Db")), (81.into(), 92.into()));
     drop(a);
@@ -212,7 +320,7 @@ fn wrong_settings_for_isolation_are_refused() {
 fn a_long_isolation_ends_the_process() {
     let limit = ["--exit-after-isolation", "500ms"];
     let (first, seed) = Process::node("first", &limit);
-    let dir = after_a_cluster();
+    let AfterCluster { dir, silent: _silent, .. } = after_a_cluster();
     assert_eq!(Agent::start("a", dir.path(), &limit).process.end().code(), Some(9));
     // The first member of a cluster has been alone for longer than that, and still runs.
     let (second, _) = Process::node("second", &["--join", &seed]);

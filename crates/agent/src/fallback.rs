@@ -18,13 +18,19 @@ use tidings_core::membership::{Generation, Member, MemberState, NodeId, Peer};
 use tidings_core::records::Instance;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{KeepReason, Service, Status, View, ViewReader};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// How often an agent that was ready alone checks whether it has all records. No event tells that.
 const CATCH_UP_CHECK_EVERY: Duration = Duration::from_millis(10);
 
+/// The most addresses that the reason for a wait names.
+const NAMED_MAX: usize = 3;
+
 /// The name of the member that the instances of the fixed list are shown with.
 const FIXED_MEMBER: &str = "fallback";
+
+/// How an operator ends the wait.
+pub const END_OF_WAIT: &str = "if the other members are gone for good, run `tidings forget --unreachable --force`";
 
 /// The sources of an agent that knows nothing. Once it is inactive, it stays so. The default is never active.
 #[derive(Clone, Default, Debug)]
@@ -33,6 +39,9 @@ pub struct Fallback(Option<Arc<Sources>>);
 #[derive(Debug)]
 struct Sources {
     is_active: watch::Receiver<bool>,
+    reason: String,
+    /// An operator ends the wait with it.
+    ended: Arc<Notify>,
     /// The saved view, if it is used, and the fixed list.
     readers: Vec<ViewReader>,
     /// The names of their services, each in lower case and as it is written.
@@ -43,14 +52,14 @@ struct Sources {
 impl RefUnwindSafe for Sources {}
 
 impl Fallback {
-    /// Active until the member has the records of others, if an earlier start knew some. With a `fixed` list, it is
-    /// also active until a join target has answered. Must be called within a tokio runtime.
+    /// Active until the member has the records of others, if saved members may still run, if its join targets refuse
+    /// it, or if it has a `fixed` list and join targets. Must be called within a tokio runtime.
     pub fn start(registry: &Registry, fixed: &[Instance]) -> Self {
-        let (events, had_members) = (registry.events(), registry.seam().had_members());
-        if (!had_members && fixed.is_empty()) || Progress::of(registry) == Progress::Known {
+        let events = registry.events();
+        let Some(reason) = reason_to_wait(registry, fixed).filter(|_| Progress::of(registry) != Progress::Known) else {
             return Self::default();
-        }
-        let saved = registry.saved_view().filter(|_| had_members);
+        };
+        let saved = registry.saved_view().filter(|_| !registry.seam().awaited_members().is_empty());
         let removals = saved.as_ref().and_then(SavedView::removals);
         let readers: Vec<_> = saved.iter().map(SavedView::reader).chain([fixed_view(fixed)]).collect();
         let services = readers.iter().flat_map(|reader| reader.scoped(LookupScope::all()).services());
@@ -58,14 +67,35 @@ impl Fallback {
             services.map(|service| (service.name().to_ascii_lowercase(), Arc::clone(service.name()))).collect_tree();
         let (active, is_active) = watch::channel(true);
         let known = until_known(registry.seam().downgrade(), events);
+        let ended = Arc::new(Notify::new());
+        let by_operator = Arc::clone(&ended);
+        if registry.status() == Status::Ready {
+            tracing::warn!(target: crate::services::SERVICES_LOG, "lookups at this agent are stale or fail, because \
+                {reason}; {END_OF_WAIT}");
+        }
         tokio::spawn(registry.seam().panics().clone().fatal("waits for other members", async move {
             tokio::select! {
                 () = known => {}
+                () = by_operator.notified() => {}
                 () = pass_on_removals(removals, &active) => {}
             }
             active.send_replace(false);
         }));
-        Self(Some(Arc::new(Sources { is_active, readers, names })))
+        Self(Some(Arc::new(Sources { is_active, reason, ended, readers, names })))
+    }
+
+    /// Why the agent waits for other members; `None` if it does not.
+    pub fn reason(&self) -> Option<&str> {
+        self.sources().map(|sources| sources.reason.as_str())
+    }
+
+    /// Ends the wait, so that the agent answers as the first of a new cluster does. Returns whether it was waiting.
+    pub async fn end(&self) -> bool {
+        let Some(sources) = self.sources() else { return false };
+        sources.ended.notify_one();
+        // This fails only if the task has ended with its member.
+        let _ = sources.is_active.clone().wait_for(|is_active| !is_active).await;
+        true
     }
 
     /// Whether the agent knows nothing of its cluster.
@@ -151,15 +181,27 @@ impl Progress {
             return Self::Joining;
         }
         let is_other = |member: &Arc<Member>| member.peer.id != registry.id() && member.state.is_present();
-        let expects_others = registry.seam().had_members() || registry.reader().is_alone();
-        if expects_others && !registry.members().iter().any(is_other) {
-            Self::Alone
-        } else if registry.reader().lacks_records() {
-            Self::CatchingUp
-        } else {
-            Self::Known
+        let expects_others = !registry.seam().awaited_members().is_empty() || registry.reader().is_alone();
+        match registry.members().iter().any(is_other) {
+            false if expects_others => Self::Alone,
+            true if registry.reader().lacks_records() => Self::CatchingUp,
+            _ => Self::Known,
         }
     }
+}
+
+fn reason_to_wait(registry: &Registry, fixed: &[Instance]) -> Option<String> {
+    if let Some(refusal) = registry.seam().join_refusal() {
+        return Some(format!("its join is refused ({refusal})"));
+    }
+    let awaited = registry.seam().awaited_members();
+    if awaited.is_empty() {
+        return (!fixed.is_empty()).then(|| "none of its join targets has answered".to_owned());
+    }
+    let named: Vec<_> = awaited.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    let more =
+        if awaited.len() > NAMED_MAX { format!(" and {} more", awaited.len() - NAMED_MAX) } else { String::new() };
+    Some(format!("it waits for the members of its last run, at {}{more}", named.join(", ")))
 }
 
 /// Wakes the readers when the rules take instances out of the saved view. Never ends.

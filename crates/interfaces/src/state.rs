@@ -159,7 +159,7 @@ impl HttpState {
 
     /// Why this agent's view may be incomplete or outdated; `None` if there is no reason.
     pub(crate) fn why_outdated(&self) -> Option<String> {
-        self.why_unready().or_else(|| self.fallback.is_active().then(|| KNOWS_NOTHING.to_owned()))
+        self.why_unready().or_else(|| self.fallback.reason().map(|why| format!("{KNOWS_NOTHING}: {why}")))
     }
 
     /// Why this agent is not ready; `None` if it is. One that started alone is ready, because the others may only be

@@ -5,6 +5,7 @@
 //! [last run](crate::last_run) decides whether a saved level still holds.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -13,10 +14,10 @@ use crate::checks::{Check, Level};
 use crate::external_node::ExternalNode;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::journal::JournalEntry;
-use tidings_core::ledger::WeightOverride;
+use tidings_core::ledger::{IdSpace, WeightOverride};
 use tidings_core::membership::NodeId;
 use tidings_core::own::Maintenance;
-use tidings_core::records::{Host, Instance, Key};
+use tidings_core::records::{Host, Instance, InstanceStatus, Key};
 
 /// A row of the journal: everything saved about one instance, or about the member. It is one row, so that damage
 /// to the file never restores an instance without the check or maintenance that keeps calls away from it.
@@ -45,6 +46,9 @@ pub struct SavedInstance {
     /// In the row of the member, whether its maintenance is that of the whole machine.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_machine: bool,
+    /// In the row of the member, the guests that this maintenance covers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<IpAddr>,
     /// Whether the instance stays without calls after a drain.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_drained: bool,
@@ -54,6 +58,9 @@ pub struct SavedInstance {
     /// An operator's weight. `instance` has it too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub set_weight: Option<WeightOverride>,
+    /// The changed status of a configured instance.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub own_status: Option<Box<ChangedStatus>>,
     /// Marks a shared instance whose agent keeps the file of statements up to date. Rows before 0.1.3 lack it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_statements: bool,
@@ -63,6 +70,14 @@ pub struct SavedInstance {
     /// Why an entry is withheld. Releases before 0.1.5 have not saved that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withheld: Option<WithheldCause>,
+}
+
+/// The status that a configured instance has stated since its registration.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ChangedStatus {
+    pub(crate) status: InstanceStatus,
+    /// The status in the configuration.
+    pub(crate) instead_of: InstanceStatus,
 }
 
 /// The maintenance of a whole agent, for an entry at that agent's address.
@@ -104,17 +119,25 @@ impl SavedInstance {
             checks,
             maintenance: None,
             is_of_machine: false,
+            guests: Vec::new(),
             is_drained: false,
             has_default_check: false,
             set_weight: None,
+            own_status: None,
             has_statements: false,
             inherited_maintenance: None,
             withheld: None,
         }
     }
 
+    /// Whether the row is a shared instance, which belongs to the cluster and not to this machine.
+    pub fn is_shared(&self) -> bool {
+        self.external.is_some() || self.instance.as_ref().is_some_and(|instance| IdSpace::of(instance).is_some())
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
-        self.instance.is_none() && self.checks.is_empty() && self.maintenance.is_none() && self.set_weight.is_none()
+        let has_changes = self.maintenance.is_some() || self.set_weight.is_some() || self.own_status.is_some();
+        self.instance.is_none() && self.checks.is_empty() && !has_changes
     }
 }
 

@@ -49,6 +49,7 @@ pub mod command {
 
 /// The data directory, and for each of its formats whether given bytes can be read.
 pub mod data_dir {
+    pub use crate::store::aside::{UNSPLIT_SERVICES, aside_folders, released_folders};
     pub use crate::store::data_dir::{DataDir, DataDirError, lock, make_private, reads};
     pub use crate::store::saved_cluster::check as check_cluster;
     pub use crate::store::saved_keyring::reads as reads_keyring;
@@ -69,6 +70,7 @@ pub mod key_file {
 
 /// This machine: its name, its addresses, its variables, and the users of its connections.
 pub mod machine {
+    pub use crate::host::guests::guest_addresses;
     pub use crate::host::interfaces::ips;
     pub use crate::host::ipv6_only::ipv6_only_listeners;
     pub use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, parse_bool, variable};

@@ -210,15 +210,17 @@ fn the_saved_view_has_no_instance_of_a_revoked_identity() {
     block_on(poll(async || saved().filter(|view| view.len() == 2).map(drop).ok_or("it is not saved".to_owned())));
     // A start uses the saved view only if it remembers members, and their file is written after the view.
     block_on(eventually("the members are saved", async || site.read("data/member.jsonl").contains(&db.addr)));
-    let alone = format!("--identity a --data-dir data --join-policy warn --join-timeout 1s --join {}", db.addr);
+    let (alone, addresses) = ("--identity a --data-dir data", [web.addr.clone(), db.addr.clone()]);
     drop((a, web, db));
-    let a = site.agent("a", &alone);
+    // Their ports stay silent, as on machines that are off.
+    let _silent = addresses.map(|addr| std::net::UdpSocket::bind(addr).unwrap());
+    let a = site.agent("a", alone);
     a.until_offers("web", 1);
     site.ends(&a.ask("revoke service/web --identity ann"), 0, "reaches no other member");
     a.until_offers("web", 0);
     drop(a);
     assert!(saved().unwrap().reader().last_known("web").is_err());
-    let a = site.agent("a", &alone);
+    let a = site.agent("a", alone);
     a.until_offers("db", 1);
     a.until_offers("web", 0);
 }

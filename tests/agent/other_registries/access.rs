@@ -38,7 +38,8 @@ const HTTP: &[(Need, &str, &str)] = &[
          /v1/agent/members /v1/agent/metrics /v1/agent/services /v1/agent/service/* /v1/agent/checks
          /v1/agent/health/service/name/* /v1/agent/health/service/id/* /v1/event/list /v1/kv/ /v1/kv/* /eureka/apps
          /eureka/apps/delta /eureka/apps/* /eureka/apps/*/* /eureka/instances/* /eureka/vips/* /eureka/svips/*
-         /nacos/v1/ns/instance /nacos/v1/ns/instance/list /nacos/v1/ns/service/list /v2/services/*/changes",
+         /nacos/v1/ns/instance /nacos/v1/ns/instance/list /nacos/v1/ns/service/list /v2/services/*/changes
+         /v2/maintenance",
     ),
     (Need::Read, "POST", "/nacos/v1/auth/login /nacos/v1/auth/users/login /nacos/v3/auth/user/login"),
     (
@@ -63,6 +64,7 @@ const HTTP: &[(Need, &str, &str)] = &[
         "/v2/registrations/*/maintenance /v2/values/* /eureka/apps/*/* /eureka/apps/*/*/status",
     ),
     (Need::Change, "POST", "/v2/tags /v2/measure /v2/withheld/register /v2/withheld/discard"),
+    (Need::Operator, "POST", "/v2/withheld/release"),
     (Need::Change, "PUT", "/v2/tags /v1/agent/reload"),
     (Need::Operator, "GET POST", "/v2/keys"),
     (Need::Operator, "DELETE", "/v2/keys/* /v2/maintenance"),

@@ -5,6 +5,7 @@
 //! checks, when [`LocalServices::start`] returns.
 
 mod access;
+mod aside;
 mod attribution;
 mod check_tasks;
 #[cfg(any(feature = "zookeeper", feature = "nacos"))]
@@ -12,6 +13,7 @@ mod check_tasks;
 pub mod dubbo_mapping;
 mod files;
 mod first_results;
+mod guest_watch;
 mod listener_watch;
 mod local_instance;
 mod machine_maintenance;

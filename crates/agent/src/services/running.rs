@@ -99,7 +99,9 @@ impl LocalServicesInner {
         };
         // The log names each instance that the member refused. The others are published.
         let _ = shared.answer(restored).await;
-        if shared.saver.is_some() {
+        if let Some(saver) = &shared.saver {
+            let releases = super::aside::follow_releases(&shared, saver.dir.clone());
+            tokio::spawn(shared.registry.seam().panics().clone().fatal("takes in released instances", releases));
             let saving = keep_saving(Arc::downgrade(&shared), Arc::clone(&shared.signals));
             tokio::spawn(shared.registry.seam().panics().clone().fatal("saves registered services", saving));
         }

@@ -26,7 +26,7 @@ const CLOSE_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The data directory in which the registered services are saved.
 #[derive(Debug)]
 pub(super) struct ServicesSaver {
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// A write owns this lock, so that no second write begins while it hangs.
     pub(super) saved: Arc<Mutex<Journals>>,
 }
@@ -74,6 +74,9 @@ impl ServicesSaver {
     /// Reads the files in `dir`.
     pub(super) async fn open(dir: PathBuf) -> Result<(Self, SavedFiles), LocalServiceError> {
         let unix_s = unix_ms() / 1_000;
+        let path = dir.clone();
+        let split = blocking(move || super::aside::split_services(&path, unix_s)).await?;
+        split.map_err(LocalServiceError::SavedFileUnreadable)?;
         let (services, found) = read(SERVICES, &dir, unix_s).await?;
         let (statements, stated) = read(STATEMENTS, &dir, unix_s).await?;
         let (withheld, kept) = read::<SavedInstance>(WITHHELD, &dir, unix_s).await?;
@@ -179,7 +182,7 @@ impl Journals {
     }
 }
 
-async fn read<T: JournalEntry + Send + 'static>(
+pub(super) async fn read<T: JournalEntry + Send + 'static>(
     file: StateFile,
     dir: &Path,
     unix_s: u64,
@@ -211,7 +214,9 @@ fn copy_of(error: &DataDirError) -> DataDirError {
 }
 
 /// Runs blocking file operations on a separate thread.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, LocalServiceError> {
+pub(super) async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, LocalServiceError> {
     match tokio::task::spawn_blocking(work).await {
         Ok(result) => Ok(result),
         Err(error) => match error.try_into_panic() {

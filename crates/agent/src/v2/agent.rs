@@ -36,6 +36,12 @@ pub struct AgentJson {
     /// Whether no member that this one should join has answered since the start.
     #[serde(default)]
     pub alone: bool,
+    /// Why the agent gives only stale answers and errors while it is alone. Absent if it answers as usual.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_because: Option<String>,
+    /// The folders with the saved state of earlier clusters, which the agent does not use. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub set_aside: Vec<String>,
     /// Whether the member is isolated from all others.
     pub isolated: bool,
     #[serde(skip_serializing_if = "Option::is_none")]

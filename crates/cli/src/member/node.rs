@@ -103,6 +103,7 @@ async fn run_until_left(
     }
     agent.services.discard_saved_levels();
     agent.services.watch_listeners();
+    agent.services.watch_guests();
     agent.services.await_first_results();
     agent.registry.seam().announce_restored();
     let servers = agent.open(plans).await?;

@@ -9,6 +9,7 @@ use tidings_core::records::{Endpoint, Host};
 use super::Screen;
 use super::http::{AgentClient, percent_encoded};
 use super::instance_request::has_port;
+use super::machine;
 use crate::exit::{CliFailure, Exit};
 use crate::output::notices::service_arguments;
 use crate::output::print_to_stderr;
@@ -118,9 +119,16 @@ async fn instances_of(
     agent: &MemberJson,
     taken: TakenOut<'_>,
 ) -> Result<Vec<InstanceJson>, CliFailure> {
+    let guests = match taken {
+        TakenOut::Programs | TakenOut::Machine => machine::guests(api).await,
+        TakenOut::Target(..) | TakenOut::Agent => Vec::new(),
+    };
+    let is_guest = |member: &MemberJson| guests.contains(&member.addr.ip());
     let is_meant = |member: &MemberJson| match taken {
-        TakenOut::Programs => !member.is_agent && share_machine(member.addr.ip(), agent.addr.ip()),
-        TakenOut::Machine => member.addr.ip() == agent.addr.ip(),
+        TakenOut::Programs => {
+            !member.is_agent && (share_machine(member.addr.ip(), agent.addr.ip()) || is_guest(member))
+        }
+        TakenOut::Machine => member.addr.ip() == agent.addr.ip() || is_guest(member),
         TakenOut::Target(..) | TakenOut::Agent => false,
     };
     if let TakenOut::Target(target, member) = taken {

@@ -1,6 +1,7 @@
 //! `maint --machine`: the maintenance of a machine, and of each instance there that this does not reach.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use hyper::Method;
@@ -15,7 +16,8 @@ use crate::exit::{CliFailure, Exit};
 use crate::output::print_to_stderr;
 use crate::output::table::printable;
 use tidings_agent_runtime::v2::{
-    AgentJson, InstanceJson, InstancesJson, MaintenanceRequestJson, MemberJson, MembersJson, RegistrationsJson,
+    AgentJson, InstanceJson, InstancesJson, MaintenanceRequestJson, MaintenanceScopeJson, MemberJson, MembersJson,
+    RegistrationsJson,
 };
 
 /// The beginning of the reason. It tells the machine's maintenance from one that an instance has for itself.
@@ -124,12 +126,19 @@ pub(super) async fn warn_of_rest(api: &AgentClient, has_begun: bool) {
     }
 }
 
-/// The instances at the agent's IP address, and those of the other members there. The agent's maintenance is not enough
-/// even for its own, because a shared instance can move to another agent.
+/// The addresses of the members behind the own bridges of the agent's machine. An agent of 0.2.0 tells none.
+pub(super) async fn guests(api: &AgentClient) -> Vec<IpAddr> {
+    api.read::<MaintenanceScopeJson>("/v2/maintenance").await.map(|scope| scope.guests).unwrap_or_default()
+}
+
+/// The instances at the agent's IP address, and those of the other members there and of its guests. The agent's
+/// maintenance is not enough even for its own, because a shared instance can move to another agent.
 async fn instances_beside(api: &AgentClient, agent: &MemberJson) -> Result<Vec<InstanceJson>, CliFailure> {
     let ip = agent.addr.ip();
     let members = api.read::<MembersJson>("/v2/members").await?.members;
-    let neighbours = members.iter().filter(|member| !member.is_self && member.addr.ip() == ip);
+    let guests = guests(api).await;
+    let is_here = |other: IpAddr| other == ip || guests.contains(&other);
+    let neighbours = members.iter().filter(|member| !member.is_self && is_here(member.addr.ip()));
     let at_address = format!("filter={}", percent_encoded(&format!("host == \"{ip}\"")));
     let mut found = BTreeMap::new();
     for query in neighbours.map(|member| format!("member={}", member.member_id)).chain([at_address]) {

@@ -49,6 +49,8 @@ enum WithheldSubcommand {
     Register(WithheldChoiceArgs),
     /// Delete withheld entries at this agent
     Discard(WithheldChoiceArgs),
+    /// Use the members, shared instances and rules that the agent last set aside as those of another cluster
+    Release,
 }
 
 #[derive(Debug, clap::Args)]
@@ -82,6 +84,10 @@ pub(super) async fn run(args: WithheldArgs, output: &Output) -> Result<(), CliFa
             change("/v2/withheld/register", choice, &args.common, output).await
         }
         Some(WithheldSubcommand::Discard(choice)) => change("/v2/withheld/discard", choice, &args.common, output).await,
+        Some(WithheldSubcommand::Release) => {
+            let (api, screen) = args.common.open(output)?;
+            screen.done(&api.send(Method::POST, "/v2/withheld/release", None, EXTRA_TIMEOUT).await?).await
+        }
     }
 }
 

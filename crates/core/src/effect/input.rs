@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::{IdentityInput, StreamFailure};
-use crate::membership::NodeId;
+use crate::membership::{NodeId, Peer};
 use crate::messaging::MessagingInput;
 use crate::records::{Instance, Key, MemberTags, RestartPhase, Statement};
 
@@ -106,6 +106,25 @@ pub enum Input<'a> {
     /// The program sets a value, publishes a message, asks or replies. What follows is in
     /// [`NodeOutput::messaging`](crate::node::NodeOutput::messaging).
     Messaging(Box<MessagingInput>),
+    /// The member has moved to another cluster, and goes on under a new id.
+    TakeNewId,
+    /// The program is back from a planned restart, and knew this instance of an agent that may be restarting too.
+    KeepIfRestarting(Box<InstanceBeforeRestart>),
+}
+
+/// An instance of another agent, from the view that the program had before its restart.
+#[derive(Clone, Hash, Debug)]
+pub struct InstanceBeforeRestart {
+    /// The agent, with its epoch.
+    pub owner: Peer,
+    /// The name of the agent.
+    pub name: Arc<str>,
+    /// The zone of the agent.
+    pub zone: Arc<str>,
+    /// For how long the agent is awaited.
+    pub within: Duration,
+    /// The instance.
+    pub instance: Arc<Instance>,
 }
 
 impl From<MessagingInput> for Input<'_> {

@@ -15,7 +15,7 @@ pub use delivery::{DeliveryResult, UnconfirmedMember, UnconfirmedReason};
 pub use event::{Event, GoneReason};
 pub use forget_refusal::ForgetRefusal;
 pub use identity_input::IdentityInput;
-pub use input::Input;
+pub use input::{Input, InstanceBeforeRestart};
 pub use input_error::InputError;
 pub use outbox::{Datagram, Outbox, StreamFailure, StreamReply, StreamRequest};
 pub use partition::{PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};

@@ -21,6 +21,8 @@ const MAPPING_GROUP: &str = "dubbo-mapping";
 pub struct AccessRules {
     pub(super) rules: ClusterRules,
     pub(super) operators: Arc<[String]>,
+    /// Rules of which only the revocations count, and only at this member.
+    pub(super) aside: ClusterRules,
 }
 
 /// The policy does not allow an action. The message names the rule that is missing.
@@ -75,7 +77,7 @@ impl AccessRules {
 
     /// Whether an operator has revoked this certificate.
     pub fn is_revoked(&self, certified: &Certified) -> bool {
-        self.rules.revokes(certified)
+        self.rules.revokes(certified) || self.aside.revokes(certified)
     }
 
     /// Checks that an identity has a right.

@@ -52,7 +52,8 @@ impl RuleBook {
     /// The default policy, without revocations. `operators` are patterns.
     pub fn new(cluster: &str, operators: &[impl AsRef<str>]) -> Self {
         let operators = operators.iter().map(|one| IdentityName::new(cluster, one.as_ref()).to_string()).collect();
-        let access = Arc::new(AccessRules { rules: ClusterRules::default(), operators });
+        let access =
+            Arc::new(AccessRules { rules: ClusterRules::default(), operators, aside: ClusterRules::default() });
         Self { cluster: cluster.into(), in_force: Vec::new(), reserve: Vec::new(), access, hash: 0 }
     }
 
@@ -106,6 +107,12 @@ impl RuleBook {
             Ok(_) | Err(RulesError::Revoked(_)) => Ok(()),
             Err(error) => Err(error),
         }
+    }
+
+    /// Refuses the identities that these rules of another cluster revoke. The rules are neither saved nor passed on.
+    pub fn also_revoke(&mut self, aside: &ClusterRules) {
+        let access = Arc::make_mut(&mut self.access);
+        access.aside = std::mem::take(&mut access.aside).merged(aside);
     }
 
     /// The rules in force.
@@ -215,7 +222,7 @@ impl RuleBook {
             return Ok(false);
         }
         let rules = self.in_force.iter().fold(ClusterRules::default(), |all, one| all.merged(&one.rules));
-        self.access = Arc::new(AccessRules { rules, operators: Arc::clone(&self.access.operators) });
+        self.access = Arc::new(AccessRules { rules, ..AccessRules::clone(&self.access) });
         self.hash = hash;
         Ok(true)
     }

@@ -212,6 +212,8 @@ impl Node {
             Input::Forget(id) => self.forget(now, id, out)?,
             Input::ForceForget(id) => self.force_forget(now, id, out)?,
             Input::Survey => self.begin_survey(now, out)?,
+            Input::TakeNewId => self.replace_id(now, out),
+            Input::KeepIfRestarting(saved) => self.keep_if_restarting(now, *saved),
             Input::Canary => self.send_canary(now)?,
             Input::StartAlone => self.start_alone(out),
             Input::Drain(within) => self.drain(now, within, out)?,

@@ -91,12 +91,17 @@ impl TestNodes {
         nodes
     }
 
-    pub(super) fn start(&mut self, mut config: Config) {
+    pub(super) fn start(&mut self, config: Config) {
+        self.start_with(config, Input::Wake);
+    }
+
+    /// Starts a node with an input that it must have before it joins.
+    pub(super) fn start_with(&mut self, mut config: Config, first: Input<'_>) {
         let at = config.addr;
         config.tuning.wire_newest += u8::from(self.newer.contains(&at));
         let node = future_version::with_version(self.newer.contains(&at), || Node::new(config, self.now));
         self.nodes.insert(at, node);
-        self.handle_input(at, Input::Wake).expect("a wake");
+        self.handle_input(at, first).expect("accepted");
     }
 
     pub(super) fn events(&self) -> &[(SocketAddr, Event)] {

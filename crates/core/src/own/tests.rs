@@ -7,6 +7,7 @@ use super::*;
 use crate::effect::{Input, InputError};
 use crate::membership::Generation;
 use crate::records::InstanceStatus;
+use crate::records::shared::{AgentNotice, MachineOrder, REPEATED_ORDERS_MAX};
 use crate::view::View;
 
 const LIMITED: Result<(), InputError> = Err(InputError::TooManyChanges { limit: 1 });
@@ -110,4 +111,86 @@ fn a_jump_of_the_wall_clock_does_not_end_a_maintenance() {
         own.end_due_maintenance();
         assert_eq!(own.record_of(own.get(&id).unwrap()).status == InstanceStatus::Passing, is_serving);
     }
+}
+
+/// The notice of an agent at 10.0.0.`host`. The member under test is at 10.0.0.1.
+fn notice(name: &str, host: u8) -> AgentNotice {
+    let machine = IpAddr::from([10, 0, 0, host]);
+    AgentNotice { name: name.into(), machine, maintenance: None, ends: 0, guests: Vec::new(), repeated: Vec::new() }
+}
+
+fn patches() -> Maintenance {
+    Maintenance { reason: "patches".into(), until_ms: None }
+}
+
+fn is_out(own: &mut OwnInstances) -> bool {
+    !put(own, "a", 1).status.is_serving()
+}
+
+#[test]
+fn a_guest_that_an_agent_names_obeys_its_maintenance_also_while_the_agent_is_gone() {
+    let mut own = instances();
+    let mut of_host = AgentNotice { maintenance: Some(patches()), ..notice("host", 2) };
+    own.read_agent_notice(NodeId(2), Some(of_host.clone()));
+    assert!(!is_out(&mut own));
+    of_host.guests.push(own.address());
+    own.read_agent_notice(NodeId(2), Some(of_host));
+    assert!(is_out(&mut own));
+    own.read_agent_notice(NodeId(2), None);
+    assert!(is_out(&mut own));
+    own.read_agent_notice(NodeId(2), Some(notice("host", 2)));
+    assert!(!is_out(&mut own));
+}
+
+/// The notice of a keeper that repeats the order of the agent `host`, for the machine of the member under test.
+fn repetition(until_ms: Option<u64>) -> AgentNotice {
+    let maintenance = Maintenance { until_ms, ..patches() };
+    let order = MachineOrder { agent: "host".into(), machine: [10, 0, 0, 1].into(), guests: Vec::new(), maintenance };
+    AgentNotice { repeated: vec![order], ..notice("keeper", 3) }
+}
+
+fn to_repeat(own: &OwnInstances) -> usize {
+    own.orders_to_repeat(|_| true).count()
+}
+
+#[test]
+fn a_repeated_order_holds_only_while_it_is_repeated_and_its_agent_is_absent() {
+    let mut own = instances();
+    own.read_agent_notice(NodeId(3), Some(repetition(None)));
+    assert!(is_out(&mut own));
+    own.read_agent_notice(NodeId(3), None);
+    assert!(!is_out(&mut own));
+    own.read_agent_notice(NodeId(3), Some(repetition(Some(1_000))));
+    assert!(is_out(&mut own));
+    own.set_time(ClockReading { now: Duration::from_secs(1).into(), unix_us: 1_000_000 });
+    own.end_due_maintenance();
+    assert!(!is_out(&mut own));
+    own.read_agent_notice(NodeId(2), Some(notice("host", 1)));
+    own.read_agent_notice(NodeId(3), Some(repetition(None)));
+    assert!(!is_out(&mut own));
+}
+
+#[test]
+fn an_agent_repeats_only_what_it_has_heard_first_hand_and_not_for_ever() {
+    let mut own = instances();
+    own.become_agent();
+    own.read_agent_notice(NodeId(3), Some(repetition(None)));
+    own.read_agent_notice(NodeId(3), None);
+    assert_eq!(to_repeat(&own), 0);
+    for host in 10..50_u8 {
+        let ordering = AgentNotice { maintenance: Some(patches()), ..notice(&host.to_string(), host) };
+        own.read_agent_notice(NodeId(host.into()), Some(ordering));
+    }
+    assert_eq!(to_repeat(&own), 0);
+    assert_eq!(own.orders_to_repeat(|agent| agent != NodeId(10)).count(), 1);
+    for host in 10..50 {
+        own.read_agent_notice(NodeId(host), None);
+    }
+    assert_eq!(to_repeat(&own), REPEATED_ORDERS_MAX);
+    for ends in [0, 1] {
+        own.read_agent_notice(NodeId(4), Some(AgentNotice { ends, ..notice("heir", 49) }));
+    }
+    assert_eq!(to_repeat(&own), REPEATED_ORDERS_MAX - 1, "`maint off` at another agent of the machine ends one");
+    own.set_time(ClockReading { now: Duration::from_hours(7 * 24).into(), unix_us: 0 });
+    assert_eq!(to_repeat(&own), 0);
 }

@@ -15,6 +15,7 @@ mod owners;
 mod packed_entry;
 mod reader;
 mod regions;
+mod reused_addresses;
 pub mod scope;
 mod selections;
 pub mod self_preservation;

@@ -24,6 +24,10 @@ impl OwnedInstances {
         self.all.iter().map(|one| InstanceEntry { instance: one.clone(), is_present: !self.is_absent(one.id()) })
     }
 
+    pub(super) fn entry(&self, id: &Key) -> Option<InstanceEntry> {
+        Some(InstanceEntry { instance: self.all.get(id)?.clone(), is_present: !self.is_absent(id) })
+    }
+
     /// Returns the earlier instance with the same id.
     pub(super) fn put(&mut self, entry: &InstanceEntry) -> Option<PackedInstance> {
         if entry.is_present {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::machine::OwnMachine;
+use super::reused_addresses::ReusedAddresses;
 use super::stand_in::stand_in;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::records::shared::NamedLease;
@@ -15,6 +16,7 @@ pub(super) struct ListedOwners {
     pub(super) members: SortedMap<NodeId, Arc<Member>>,
     former_holders: SortedMap<NodeId, FormerHolder>,
     pub(super) own_machine: OwnMachine,
+    pub(super) reused: ReusedAddresses,
 }
 
 #[derive(Debug)]
@@ -33,6 +35,7 @@ impl ListedOwners {
         match self.members.get(&owner) {
             // A suspicion begins no hand-over yet.
             Some(member) if member.state == MemberState::Suspect && is_entry() => Some(as_reachable(member)),
+            Some(member) if self.reused.is_displaced(owner, instance.id()) => Some(as_ended(member)),
             Some(member) => Some(Arc::clone(member)),
             None => stand_in(owner, instance),
         }
@@ -60,4 +63,10 @@ impl ListedOwners {
 
 fn as_reachable(member: &Member) -> Arc<Member> {
     Arc::new(Member { state: MemberState::Reachable, has_ended: false, ..member.clone() })
+}
+
+/// No instance of a member that has ended is kept.
+fn as_ended(member: &Member) -> Arc<Member> {
+    let state = if member.state == MemberState::Suspect { MemberState::Unreachable } else { member.state };
+    Arc::new(Member { state, has_ended: true, ..member.clone() })
 }

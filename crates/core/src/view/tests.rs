@@ -238,6 +238,29 @@ fn a_serving_instance_of_a_suspect_gets_calls_only_if_no_other_can() {
     assert_eq!(called(), "a");
 }
 
+/// Two programs crash, and their successors at the same ports have not passed their checks.
+#[test]
+fn a_kept_instance_gets_no_calls_at_an_address_that_a_reachable_member_lists() {
+    let at = |port, id| Instance::new("web", SocketAddr::from(([127, 0, 0, 1], port))).expect("valid").with_id(id);
+    let mut running = [1, 2, 3].map(|id| Event::MemberUp(member(id, MemberState::Reachable))).to_vec();
+    running.extend([up(1, &Arc::new(at(81, "a"))), up(2, &Arc::new(at(82, "b")))]);
+    let crashes = [1, 2].map(|id| Event::MemberChanged(member(id, MemberState::Unreachable)));
+    let successor = [up(3, &Arc::new(at(81, "c").with_status(InstanceStatus::Starting)))];
+    for (first, second) in [(&crashes[..], &successor[..]), (&successor[..], &crashes[..])] {
+        let (mut view, reader) = view(&running);
+        view.set_isolated(true);
+        let called = || {
+            let web = reader.last_known("web").unwrap();
+            ids(web.all().iter().filter(|one| web.is_usable(one))).join(" ")
+        };
+        feed(&mut view, first);
+        feed(&mut view, second);
+        assert_eq!(called(), "b");
+        feed(&mut view, &[Event::MemberChanged(member(1, MemberState::Reachable))]);
+        assert_eq!(called(), "a", "a member that answers again speaks for itself");
+    }
+}
+
 #[test]
 fn a_crash_of_a_single_instance_keeps_nothing_and_being_cut_off_keeps_everything() {
     let (mut view, reader) = view(&[Event::MemberUp(member(1, MemberState::Reachable)), up(1, &instance("web", "a"))]);
@@ -349,7 +372,10 @@ fn any_event() -> impl Strategy<Value = Event> {
     let id = prop::sample::select(vec!["a", "b", "c"]);
     let parts = (1..5_u64, services, id, statuses, reasons, prop::sample::select(states.to_vec()));
     (parts, 0..8_u8).prop_map(|((owner, service, id, status, reason, state), kind)| {
-        let instance = Arc::new(Instance::clone(&instance(service, id)).with_status(status));
+        let mut instance = Instance::clone(&instance(service, id)).with_status(status);
+        // The members share a machine, so each has its own port.
+        instance.address.port += u16::try_from(owner).expect("a small number");
+        let instance = Arc::new(instance);
         match kind {
             0 => Event::MemberUp(member(owner, MemberState::Reachable)),
             1 => Event::MemberChanged(member(owner, state)),

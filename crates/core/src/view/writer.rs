@@ -215,6 +215,8 @@ impl View {
         if std::mem::take(&mut self.members_changed) {
             self.shared.members.store(Arc::new(self.by_name.clone()));
         }
+        let displaced = self.owners.reused.compare(&self.owners.members, &self.by_owner);
+        self.list_again(displaced);
         let mut edited = EditedShards::default();
         let changed = std::mem::take(&mut self.changed);
         let now: Vec<_> = changed.into_iter().map(|name| self.publish_service(name, &mut edited)).collect();
@@ -316,6 +318,18 @@ impl View {
             self.take_out(owner, &of_other_service);
         }
         self.change(service).put(owner, entry, before.is_none());
+        if let Some(member) = self.owners.members.get(&owner) {
+            let displaced = self.owners.reused.note_instance(member, instance, &self.by_owner);
+            self.list_again(displaced);
+        }
+    }
+
+    fn list_again(&mut self, instances: Vec<(NodeId, Key)>) {
+        for (owner, id) in instances {
+            if let Some(entry) = self.by_owner.get(&owner).and_then(|owned| owned.entry(&id)) {
+                self.change(entry.instance.service()).put(owner, entry, false);
+            }
+        }
     }
 
     fn remove(&mut self, owner: NodeId, key: &Key) {
@@ -341,7 +355,8 @@ impl View {
 
     fn member_changed(&mut self, member: &Arc<Member>) {
         let id = member.peer.id;
-        self.forget_name(id);
+        let before = self.forget_name(id);
+        self.owners.reused.note_member(before.as_deref(), Some(member));
         self.owners.members.insert(id, Arc::clone(member));
         self.by_name.put(Arc::clone(member), by_name(member));
         self.members_changed = true;
@@ -351,17 +366,18 @@ impl View {
         }
     }
 
-    fn forget_name(&mut self, id: NodeId) {
-        if let Some(before) = self.owners.members.remove(&id) {
-            self.by_name.take(by_name(&before));
-            self.members_changed = true;
-        }
+    fn forget_name(&mut self, id: NodeId) -> Option<Arc<Member>> {
+        let before = self.owners.members.remove(&id)?;
+        self.by_name.take(by_name(&before));
+        self.members_changed = true;
+        Some(before)
     }
 
     /// Removes a member and its instances, except those in a hand-over. Events that remove the same instances may come
     /// before or after.
     fn drop_member(&mut self, id: NodeId) {
-        self.forget_name(id);
+        let before = self.forget_name(id);
+        self.owners.reused.note_member(before.as_deref(), None);
         for entry in self.by_owner.remove(&id).unwrap_or_default().entries() {
             if self.owners.former_holder(id, entry.instance.id()).is_some() {
                 self.by_owner.entry(id).or_default().put(&entry);

@@ -23,6 +23,16 @@ pub fn decode_hello_answer(datagram: &[u8]) -> Option<(Peer, u64)> {
     }
 }
 
+/// The other members that an answer to a hello names. It names some only if the hello has left room for them.
+pub fn members_in_hello_answer(datagram: &[u8]) -> Vec<Peer> {
+    let Ok((_, body)) = Header::read(datagram) else { return Vec::new() };
+    let members = Sections::new(body).find_map(|section| match section {
+        Ok(Section::Members(members)) => Some(members),
+        _ => None,
+    });
+    members.unwrap_or_default()
+}
+
 /// A datagram that tells its receiver that its own datagram could not be decrypted. `cluster` is the
 /// [tag](cluster_tag) of the cluster.
 pub fn encode_key_refusal(cluster: u32, me: &Peer) -> Vec<u8> {

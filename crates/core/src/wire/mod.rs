@@ -39,7 +39,7 @@ mod text;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use clear::{decode_hello_answer, encode_hello, encode_key_refusal};
+pub use clear::{decode_hello_answer, encode_hello, encode_key_refusal, members_in_hello_answer};
 pub use datagram_builder::{DATAGRAM_BYTES_MAX, SEAL_BYTES};
 pub(crate) use datagram_builder::{
     DatagramBuilder, MEMBERS_BYTES, NOTICE_RECORDS_BYTES_MAX, SIGNATURE_SECTION_BYTES, STATUS_UPDATE_BYTES_MAX,

@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{FRAME_BYTES_MAX, WireError, put, record_content, take_all};
-use crate::effect::{Input, StreamFailure};
-use crate::membership::NodeId;
+use crate::effect::{Input, InstanceBeforeRestart, StreamFailure};
+use crate::membership::{NodeId, Peer};
 use crate::messaging::MessagingInput;
 use crate::records::{Key, MemberTags, RestartPhase};
 
@@ -115,6 +115,15 @@ pub(crate) enum RecordedInput {
     State(Bytes),
     HostAnswered(NodeId),
     Messaging(MessagingInput),
+    TakeNewId,
+    KeepIfRestarting {
+        owner: Peer,
+        name: Arc<str>,
+        zone: Arc<str>,
+        within_ns: u64,
+        key: Key,
+        content: Bytes,
+    },
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -154,6 +163,15 @@ impl RecordedInput {
             Input::ForceForget(id) => Self::ForceForget(*id),
             Input::SetRestart(phase) => Self::SetRestart(*phase),
             Input::State(statement) => Self::State(super::encode_statement(statement)?),
+            Input::TakeNewId => Self::TakeNewId,
+            Input::KeepIfRestarting(saved) => Self::KeepIfRestarting {
+                owner: saved.owner,
+                name: Arc::clone(&saved.name),
+                zone: Arc::clone(&saved.zone),
+                within_ns: nanos(saved.within),
+                key: saved.instance.id.clone(),
+                content: record_content::encode_any_instance(&saved.instance)?.into(),
+            },
             Input::Survey => Self::Survey,
             Input::Canary => Self::Canary,
             Input::StartAlone => Self::StartAlone,
@@ -190,6 +208,16 @@ impl RecordedInput {
             Self::ForceForget(id) => Input::ForceForget(*id),
             Self::SetRestart(phase) => Input::SetRestart(*phase),
             Self::State(content) => Input::State(super::decode_statement(content)?),
+            Self::TakeNewId => Input::TakeNewId,
+            Self::KeepIfRestarting { owner, name, zone, within_ns, key, content } => {
+                Input::KeepIfRestarting(Box::new(InstanceBeforeRestart {
+                    owner: *owner,
+                    name: Arc::clone(name),
+                    zone: Arc::clone(zone),
+                    within: Duration::from_nanos(*within_ns),
+                    instance: Arc::new(record_content::decode_any_instance(key, content)?),
+                }))
+            }
             Self::Survey => Input::Survey,
             Self::Canary => Input::Canary,
             Self::StartAlone => Input::StartAlone,
@@ -355,6 +383,23 @@ mod tests {
             (RecordedInput::State(bytes()), &[b"\x01b"]),
             (RecordedInput::HostAnswered(NodeId(7)), &[b"\x07"]),
             (RecordedInput::Messaging(MessagingInput::Publish("t".into(), bytes())), &[b"\x02\x01t\x01b"]),
+            (RecordedInput::TakeNewId, &[]),
+            (
+                RecordedInput::KeepIfRestarting {
+                    owner: Peer {
+                        id: NodeId(7),
+                        addr: "1.2.3.4:5".parse().expect("an address"),
+                        generation: crate::membership::Generation::first(0),
+                        nonce: 6,
+                    },
+                    name: "n".into(),
+                    zone: "z".into(),
+                    within_ns: 8,
+                    key: "k".into(),
+                    content: bytes(),
+                },
+                &[b"\x07\x00\x01\x02\x03\x04\x05\x00\x06", b"\x01n\x01z\x08\x01k\x01b"],
+            ),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();

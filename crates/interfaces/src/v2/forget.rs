@@ -38,6 +38,10 @@ pub(super) async fn unreachable(
         return Err(refused(with_advice(&InputError::NotForgotten(ForgetRefusal::CutOff))));
     }
     let lost = lost_members(&http, is_forced);
+    if is_forced && http.fallback.end().await {
+        http.registry.seam().forget_saved_members()?;
+        return Ok(done("the agent no longer waits for other members".to_owned()));
+    }
     let mut refusals = Vec::new();
     for some in lost.chunks(FORGETS_MAX) {
         let mut under_way = JoinSet::new();

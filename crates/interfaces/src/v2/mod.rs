@@ -13,6 +13,7 @@ mod history;
 mod identity;
 pub(super) mod json;
 mod key_owner;
+mod maintenance;
 mod measure;
 mod measure_workload;
 pub(super) mod messaging;

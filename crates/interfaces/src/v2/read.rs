@@ -67,6 +67,8 @@ pub(super) async fn agent(State(http): State<Arc<HttpState>>) -> Result<Response
         status: word.into(),
         stopped,
         alone: http.reader.is_alone() || (status == Status::Ready && http.fallback.is_active()),
+        waits_because: http.fallback.reason().map(str::to_owned),
+        set_aside: http.services.set_aside().iter().map(|folder| folder.display().to_string()).collect(),
         isolated: http.reader.is_isolated(),
         partition: http.reader.partition().map(|split| json::partition(&split)),
         insecure: http.registry.is_insecure(),

@@ -8,8 +8,8 @@ use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
 use super::{
-    address_mismatches, connected, events, explain, forget, history, identity, key_owner, livez, measure, messaging,
-    openapi, patch, read, readyz, sources, tags, withheld, write,
+    address_mismatches, connected, events, explain, forget, history, identity, key_owner, livez, maintenance, measure,
+    messaging, openapi, patch, read, readyz, sources, tags, withheld, write,
 };
 
 /// The operations with one tag of the OpenAPI document.
@@ -83,6 +83,9 @@ fn of_agent() -> Vec<Operation> {
         Operation::new(Method::GET, "/v2/address-mismatches", address_mismatches::list)
             .about("addressMismatches", "The configured instances whose callers may not reach their program.")
             .answers::<AddressMismatchesJson>(),
+        Operation::new(Method::GET, "/v2/maintenance", maintenance::scope)
+            .about("maintenance_scope", "What the maintenance of a machine covers.")
+            .answers::<MaintenanceScopeJson>(),
         Operation::new(Method::GET, "/v2/config", read::config)
             .about("config", "The effective configuration, without secrets.")
             .with(&[ASKED_MEMBER])
@@ -313,6 +316,14 @@ fn instance_writes() -> Vec<Operation> {
             .takes::<WithheldChoiceJson>()
             .answers::<WithheldOutcomeJson>()
             .fails(&[404]),
+        Operation::new(Method::POST, "/v2/withheld/release", withheld::release)
+            .about("release_aside", "Use the state that was set aside last in this cluster.")
+            .details(
+                "The agent publishes its shared instances and rules, and contacts its members. If those still run \
+                 with the same key, the clusters merge.",
+            )
+            .answers::<DoneJson>()
+            .fails(&[500]),
         Operation::new(Method::PUT, "/v2/checks/{check}", write::report_check)
             .about("report_check", "Report the result of a `ttl` check.")
             .with(&[CHECK])
@@ -347,7 +358,8 @@ fn member_writes() -> Vec<Operation> {
             .about("forgetUnreachable", "Forget all unreachable members everywhere in the cluster.")
             .details(
                 "It also forgets the silent members that are down but not known to have ended. With `force`, it also \
-                 forgets the suspect ones, and at an isolated agent all others. That takes a few seconds for each 64 \
+                 forgets the suspect ones, and at an isolated agent all others; and an agent that has reached no \
+                 member since its start stops waiting for them. That takes a few seconds for each 64 \
                  members. If some of them are refused, the status is 409, and the others are still forgotten.",
             )
             .with(&[FORCE_FORGET])

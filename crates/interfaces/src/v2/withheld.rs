@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::Value;
 
 use super::json::{ok, record};
 use super::types::{WithheldChoiceJson, WithheldEntryJson, WithheldFailureJson, WithheldJson, WithheldOutcomeJson};
-use super::write::read;
+use super::write::{done, read};
 use crate::state::HttpState;
 use tidings_agent_runtime::http::error_response::ErrorResponse;
 use tidings_agent_runtime::http::request_json::RequestJson;
@@ -32,6 +33,15 @@ pub(super) async fn discard(
     RequestJson(body): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     resolve(&http, WithheldAction::Discard, body).await
+}
+
+pub(super) async fn release(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
+    let folders = http.services.set_aside().len();
+    let released = http.registry.seam().release_aside().await?;
+    released.map_err(|error| ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
+    Ok(done(
+        if folders == 0 { "nothing is set aside at this agent" } else { "the saved state is in use again" }.to_owned(),
+    ))
 }
 
 fn entry_json(entry: &WithheldEntry) -> WithheldEntryJson {

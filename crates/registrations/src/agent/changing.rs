@@ -111,6 +111,9 @@ impl AgentWrites {
         }
         let ends_for_machine = maintenance.is_none() && reach == MaintenanceReach::Machine;
         self.maintenance_ends = self.maintenance_ends.wrapping_add(u8::from(ends_for_machine));
+        if ends_for_machine {
+            self.own.end_orders_of_gone_agents();
+        }
         self.own.set_member_maintenance(maintenance);
         self.maintains_machine = reach == MaintenanceReach::Machine;
         self.update_notice();
@@ -131,7 +134,16 @@ impl AgentWrites {
         self.own.member_maintenance().filter(|_| self.maintains_machine)
     }
 
+    /// Whether what the node has learned changes the notice.
+    pub(super) fn is_notice_outdated(&self) -> bool {
+        let Some(notice) = self.ledger.notice() else { return false };
+        notice.machine != self.own.address() || notice.repeated.iter().ne(self.orders_for_notice())
+    }
+
     pub(super) fn update_notice(&mut self) {
+        if self.machine_maintenance().is_none() {
+            self.guests.clear();
+        }
         if self.ledger.notice().is_some() {
             self.set_notice();
         }
@@ -140,7 +152,9 @@ impl AgentWrites {
     fn set_notice(&mut self) {
         let (name, maintenance) = (Arc::clone(&self.setup.name), self.machine_maintenance().cloned());
         let ends = self.maintenance_ends;
-        self.ledger.set_notice(AgentNotice { name, machine: self.own.address(), maintenance, ends });
+        let guests = self.guests.clone();
+        let repeated = self.orders_for_notice().cloned().collect();
+        self.ledger.set_notice(AgentNotice { name, machine: self.own.address(), maintenance, ends, guests, repeated });
     }
 
     /// Withdraws an instance. The id of a shared one is removed at all agents.
@@ -188,6 +202,7 @@ impl AgentWrites {
         if next.stated().address != before.address {
             self.remove_default_check(&before);
         }
+        self.note_own_status(&before, &next.stated().status);
         self.put(next);
         Ok(self.answer_after_save(promise))
     }

@@ -9,6 +9,8 @@
 //! - `standing_in`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `entry_health`: what an entry takes along from agent to agent
 //! - `loopback`: the machine of an instance on loopback, and servers that listen only there
+//! - `guests`: the containers that the maintenance of the machine covers; `repeating`: that of absent agents
+//! - `own_status`: the changed status of a configured instance
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
 
@@ -20,8 +22,11 @@ mod counts;
 mod default_check;
 mod draining;
 mod entry_health;
+mod guests;
 mod loopback;
+mod own_status;
 mod registering;
+mod repeating;
 mod restoring;
 mod saving;
 mod sessions;
@@ -35,6 +40,7 @@ mod withholding;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash as _, Hasher};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 pub use access::MAPPING_GROUP;
@@ -57,6 +63,7 @@ use crate::error::LocalServiceError;
 use crate::instance_table::InstanceTable;
 use crate::ledger::AgentLedger;
 use crate::registered_instance::{RegisteredInstance, health_of};
+use crate::saved::ChangedStatus;
 use tidings_core::effect::{Input, InputError, Report};
 use tidings_core::ledger::MemberPhase;
 use tidings_core::member_writes::{MemberWrites, ProgramWrites, follow_node};
@@ -113,8 +120,12 @@ pub struct AgentWrites {
     withholding: withholding::Withholding,
     /// The stated addresses that refuse connections, each with the reason.
     refusing: BTreeMap<Endpoint, Arc<str>>,
+    /// Of the configured instances, also those that are not registered yet.
+    changed_statuses: BTreeMap<Key, ChangedStatus>,
     /// Whether the maintenance of the member is that of its whole machine.
     maintains_machine: bool,
+    /// See [`AgentNotice::guests`](tidings_core::ledger::AgentNotice::guests).
+    guests: Vec<IpAddr>,
     /// See [`AgentNotice::ends`](tidings_core::ledger::AgentNotice::ends).
     maintenance_ends: u8,
     /// Whether the ledger has read the headers of other agents as that of an agent.
@@ -144,12 +155,14 @@ impl AgentWrites {
             table: InstanceTable::default(),
             checking: checking::Checking::default(),
             refusing: BTreeMap::new(),
+            changed_statuses: BTreeMap::new(),
             substitutes: substitutes::SubstituteWatch::default(),
             restoring: restoring::Restoring::default(),
             saving: saving::Saving::new(saved.is_some()),
             undoing: undoing::Undoing::default(),
             answers: answers::Answers::default(),
             maintains_machine: false,
+            guests: Vec::new(),
             maintenance_ends: 0,
             standing_in: standing_in::StandingIn::default(),
             withholding: withholding::Withholding::default(),
@@ -325,6 +338,7 @@ impl AgentWrites {
         self.note_revision(Some(id));
         self.replace_registration(id, None);
         self.own.remove(id);
+        self.changed_statuses.remove(id);
         self.saving.cancel_deferral(id);
         self.undoing.note_removal(id);
         self.saving.note_row(Some(id));
@@ -391,7 +405,7 @@ impl MemberWrites for AgentWrites {
         }
         self.withhold_entries_of_revoked(node, reports);
         follow_node(node, reports, &mut self.own, &mut self.ledger);
-        if self.ledger.notice().is_some_and(|notice| notice.machine != self.own.address()) {
+        if self.is_notice_outdated() {
             self.update_notice();
         }
         self.free_records = node.free_records();

@@ -404,7 +404,9 @@ impl AgentWrites {
         request.check_ids.get(check).copied().unwrap_or_else(is_anothers)
     }
 
-    fn make(&mut self, PlannedRegistration { own, registration, reports, needs_save }: PlannedRegistration) -> Key {
+    fn make(&mut self, planned: PlannedRegistration) -> Key {
+        let PlannedRegistration { mut own, registration, reports, needs_save } = planned;
+        self.resume_own_status(&mut own, registration.origin);
         let id = own.stated().id.clone();
         if needs_save {
             self.prepare_undo(&id);

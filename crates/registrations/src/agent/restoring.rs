@@ -84,6 +84,31 @@ impl AgentWrites {
         self.restoring.levels.is_empty() && !self.saving.has_outdated_levels()
     }
 
+    /// Takes in the statements and the withheld entries that were set aside. Their instances come afterwards.
+    pub fn release_statements(&mut self, statements: Vec<SavedStatement>, withheld: Vec<SavedInstance>) -> WriteTicket {
+        self.ledger.restore_released(statements);
+        // The other agents' version vectors show whether this one has missed removals.
+        self.has_read_headers = false;
+        for row in withheld {
+            self.set_withheld(&row.id.clone(), Some(row));
+        }
+        self.answer_after_save(Promise::default())
+    }
+
+    /// Registers again the shared instances that were set aside, unless a client has registered their ids since.
+    pub fn release_instances(&mut self, rows: &[SavedInstance]) -> WriteTicket {
+        // Nothing says how old their levels are.
+        let absence = std::mem::replace(&mut self.restoring.absence, Absence::Reboot);
+        for row in rows {
+            if self.registered(&row.id).is_none() {
+                self.restore_instance(row.clone());
+                self.saving.note_row(Some(&row.id));
+            }
+        }
+        self.restoring.absence = absence;
+        self.answer_after_save(Promise::default())
+    }
+
     /// The member comes first, because its checks and its maintenance count for each instance.
     pub(super) fn begin_restore(&mut self, saved: SavedFiles) {
         self.counts.entries_lost = saved.lost;
@@ -103,6 +128,7 @@ impl AgentWrites {
             }
             self.own.set_member_maintenance(saved.maintenance);
             self.maintains_machine = saved.is_of_machine;
+            self.guests = saved.guests;
             self.update_health(None);
         }
     }
@@ -137,6 +163,7 @@ impl AgentWrites {
         let checks: Vec<_> = checks.into_iter().map(|saved| self.check_from_disk(&id, saved)).collect();
         let Some(instance) = instance else {
             self.own.restore_changes(&id, changes);
+            self.changed_statuses.extend(saved.own_status.map(|changed| (id.clone(), *changed)));
             self.restoring.checks.insert(id, checks);
             return;
         };

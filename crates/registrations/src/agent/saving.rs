@@ -277,10 +277,12 @@ impl AgentWrites {
             Some(checks) => checks_of_clients(checks),
             None => self.restoring.waiting_checks(id).iter().map(CheckState::to_saved).collect(),
         };
+        saved.own_status = self.changed_statuses.get(id).cloned().map(Box::new);
         let is_of_program = self.own.get(id).is_some_and(|own| own.owner == OwnerKind::Program);
         if id.is_member() {
             saved.maintenance = self.own.member_maintenance().cloned();
             saved.is_of_machine = self.machine_maintenance().is_some();
+            saved.guests.clone_from(&self.guests);
         } else if let Some(changes) = self.own.changes_of(id).filter(|_| !is_of_program) {
             saved.maintenance = changes.maintenance.clone();
             saved.set_weight = changes.weight;

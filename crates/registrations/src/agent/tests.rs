@@ -14,7 +14,7 @@ use crate::saved::{SavedCheck, SavedInstance};
 use tidings_core::identity::{IdentityName, InstancePolicy, RuleBook};
 use tidings_core::ledger::WeightOverride;
 use tidings_core::ledger::metadata::ETCD_LEASE;
-use tidings_core::own::{FieldChange, Maintenance, OperatorChanges, OwnerKind};
+use tidings_core::own::{FieldChange, InstanceEdit, Maintenance, OperatorChanges, OwnerKind};
 
 fn agent() -> AgentWrites {
     AgentWrites::dummy("a", None)
@@ -406,4 +406,52 @@ fn a_run_is_noted_only_once_the_rejected_levels_are_replaced_on_disk() {
     assert!(!writes.has_replaced_outdated_levels());
     writes.end_save();
     assert!(writes.has_replaced_outdated_levels());
+}
+
+#[test]
+fn the_changed_status_of_a_configured_instance_outlasts_the_restart_of_an_agent() {
+    let configured = |status| {
+        let mut service = of_program(definition("w", 0));
+        service.instance.status = status;
+        service
+    };
+    let critical = InstanceEdit { status: Some(InstanceStatus::Critical), ..InstanceEdit::default() };
+    let mut before = restarted(Vec::new());
+    put(&mut before, configured(InstanceStatus::Passing)).unwrap();
+    assert!(before.edit(&w(), critical.clone(), &WriteRights::OPEN).is_ok());
+    assert_eq!(before.saved_row(&w()), None, "the program of `tidings run` restarts with its member");
+
+    before.announce_agent();
+    put(&mut before, configured(InstanceStatus::Passing)).unwrap();
+    assert!(before.edit(&w(), critical, &WriteRights::OPEN).is_ok());
+    let row = before.saved_row(&w()).unwrap();
+    let mut writes = restarted(vec![row.clone()]);
+    put(&mut writes, configured(InstanceStatus::Passing)).unwrap();
+    assert_eq!(writes.published(&w()).unwrap().status, InstanceStatus::Critical);
+    assert_eq!(writes.saved_row(&w()).as_ref(), Some(&row), "it outlasts the next restart too");
+    put(&mut writes, configured(InstanceStatus::Passing)).unwrap();
+    assert_eq!(writes.saved_row(&w()), None, "a further registration ends it");
+
+    let mut writes = restarted(vec![row]);
+    put(&mut writes, configured(InstanceStatus::Warning)).unwrap();
+    assert_eq!(writes.published(&w()).unwrap().status, InstanceStatus::Warning, "a new configuration wins");
+}
+
+#[test]
+fn a_guest_stays_named_over_a_restart_and_until_the_maintenance_ends() {
+    let [first, second] = [2, 3].map(|host: u8| IpAddr::from([172, 17, 0, host]));
+    let maintain = |writes: &mut AgentWrites, maintenance: Option<Maintenance>| {
+        assert!(writes.set_member_maintenance(maintenance, MaintenanceReach::Machine, &WriteRights::OPEN).is_ok());
+    };
+    let mut before = restarted(Vec::new());
+    before.name_guests(&[first]);
+    assert!(before.guests().is_empty());
+    maintain(&mut before, Some(Maintenance { reason: "patches".into(), until_ms: None }));
+    before.name_guests(&[first]);
+    before.name_guests(&[second]);
+    let mut writes = restarted(before.saved_row(&Key::member()).into_iter().collect());
+    writes.announce_agent();
+    assert_eq!(writes.ledger.notice().unwrap().guests, [second, first]);
+    maintain(&mut writes, None);
+    assert!(writes.ledger.notice().unwrap().guests.is_empty());
 }

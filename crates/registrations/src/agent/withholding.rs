@@ -63,7 +63,7 @@ impl AgentWrites {
         Ok(self.answer_after_save(Promise::default()))
     }
 
-    fn set_withheld(&mut self, id: &Key, entry: Option<SavedInstance>) {
+    pub(super) fn set_withheld(&mut self, id: &Key, entry: Option<SavedInstance>) {
         match entry {
             Some(entry) => {
                 self.withholding.entries.insert(id.clone(), entry);

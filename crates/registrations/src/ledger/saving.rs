@@ -88,7 +88,7 @@ pub(crate) struct Saving {
 }
 
 impl AgentLedger {
-    /// Takes in the content of the journal, once.
+    /// Takes in the content of a journal.
     pub(super) fn restore_statements(&mut self, mut saved: Vec<SavedStatement>) {
         let clock = saved.iter().find_map(|row| row.clock);
         if let Some(clock) = clock {
@@ -122,6 +122,17 @@ impl AgentLedger {
         self.recheck_unconfirmed();
         self.ledger.show_all_again();
         self.ledger.run_gc_soon();
+    }
+
+    /// Takes in a journal that was set aside, as a start would, and saves its content in the present one.
+    pub(crate) fn restore_released(&mut self, saved: Vec<SavedStatement>) {
+        let copies = saved.iter().filter_map(|row| SharedId::of(&row.replica.as_ref()?.instance));
+        let copies: Vec<_> = copies.collect();
+        self.restore_statements(saved);
+        for id in &copies {
+            self.note_unsaved_entry(id);
+        }
+        self.note_unsaved_sync_state();
     }
 
     fn restore_clock(&mut self, clock: SavedClock) {

@@ -81,6 +81,10 @@ pub(crate) enum DriverCommand {
     Tags(TagEdit, oneshot::Sender<Result<MemberTags, MemberChangeError>>),
     /// Publish where this member stands in a planned restart.
     SetRestart(RestartPhase),
+    /// Takes all state that is set aside into use.
+    ReleaseAside(oneshot::Sender<Result<(), crate::store::data_dir::DataDirError>>),
+    /// Stops saving the members that this start has not met.
+    ForgetSavedMembers,
     /// Publish the inputs of an importer, and report their results.
     Import(Vec<Input<'static>>, oneshot::Sender<Vec<Result<(), InputError>>>),
     /// Set a value, publish a message, or reply to a query.

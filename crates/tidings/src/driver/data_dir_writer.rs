@@ -10,22 +10,21 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 
 use super::effect_runner::EffectRunner;
-use super::saved_members::{MemberAddresses, UnmetMembers};
+use super::saved_members::{MemberAddresses, UnmetMembers, departed_members};
+use super::saved_state::OpenedDataDir;
 use crate::NODE_LOG;
 use crate::driver::stats::DriverStats;
 use crate::host::clock::unix_ms;
 use crate::host::panics::Panics;
 use crate::identity::MemberIdentity;
-use crate::store::data_dir::{DataDir, DataDirError, SavedAddress, SavedStart};
+use crate::store::data_dir::{AnnouncedRestart, ClusterMemory, DataDir, DataDirError, SavedAddress, SavedStart};
 use crate::store::disk_watch;
-use crate::store::saved_keyring::KeyringChoice;
-use crate::store::saved_view::{SAVED_INSTANCES_MAX, SavedView, VIEW_BYTES_MAX};
+use crate::store::saved_view::{SAVED_INSTANCES_MAX, VIEW_BYTES_MAX};
 use crate::store::view_saver::ViewSaver;
 use crate::trust::keys::Keyring;
 use crate::trust::rotate::Trust;
 use tidings_core::identity::{RuleBook, SignedRules};
 use tidings_core::membership::{Epoch, NodeId, Peer};
-use tidings_core::node::Config;
 use tidings_core::sorted_map::SortedSet;
 use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
@@ -56,6 +55,7 @@ struct DataDirState {
     epoch: Epoch,
     address: SavedAddress,
     members: Vec<(NodeId, SocketAddr)>,
+    memory: ClusterMemory,
     /// The keyring, if it was changed since the start.
     ring: Option<Keyring>,
     /// Incremented whenever the view should be saved again.
@@ -94,30 +94,15 @@ struct DataDirWriterStats {
 }
 
 impl DataDirWriter {
-    /// Opens the data directory, and copies what it contains into `config` and `trust`.
-    pub(super) fn open(
-        path: PathBuf,
-        config: &mut Config,
-        trust: &mut Trust,
-        view: ViewReader,
-        panics: &Panics,
-    ) -> Result<(Self, Option<SavedView>), DataDirError> {
-        let now = unix_ms() / 1_000;
-        let (mut dir, start) = DataDir::open(&config.cluster, &path, config.id, now)?;
+    /// Starts the task that writes.
+    pub(super) fn start(opened: OpenedDataDir, trust: &Trust, view: ViewReader, panics: &Panics) -> Self {
+        let OpenedDataDir { dir, start, rules, configured } = opened;
         if let Some(error) = &start.unwritten {
             tracing::warn!(target: NODE_LOG, "{error}: the id of this start is not saved, and a restart may come back as \
                 another member; free space, or let this user write there (tried again every {} s)", SAVE_EVERY.as_secs());
         }
-        (config.id, config.epoch) = (start.id, start.epoch);
-        config.remembered = start.peers.iter().map(|(_, addr)| *addr).collect();
-        let configured = trust.ring.clone();
-        load_saved_ring(&mut dir, trust, now)?;
-        // The saved view is optional, so the member starts even if the view cannot be read.
-        let saved = dir.saved_view(trust.identity.is_some(), now).unwrap_or_else(|error| {
-            tracing::warn!(target: NODE_LOG, "{error}; it is not used");
-            None
-        });
-        let rules = if trust.identity.is_some() { dir.rules(now)? } else { Vec::new() };
+        let path = dir.path().to_owned();
+        let memory = dir.memory.clone();
         let lost = dir.lost();
         let dir = Arc::new(Mutex::new(dir));
         let SavedStart { id, epoch, address, peers: members, unwritten } = start;
@@ -128,6 +113,7 @@ impl DataDirWriter {
             epoch,
             address,
             members,
+            memory,
             ring: None,
             view: 0,
             rules: rules.into(),
@@ -144,7 +130,9 @@ impl DataDirWriter {
         };
         let keep = save_changes(Arc::clone(&dir), told, configured, view);
         let task = tokio::spawn(panics.clone().fatal("writes the data directory", keep));
-        Ok((Self { path, dir, state: tell, task, saved_at: None, unmet, figures, changed_services, lost }, saved))
+        // The first write saves the seeds of this run, and that its restart is over.
+        tell.send_modify(|_| {});
+        Self { path, dir, state: tell, task, saved_at: None, unmet, figures, changed_services, lost }
     }
 
     pub(super) fn save_if_due(&mut self, now: Time, effects: &mut EffectRunner) {
@@ -167,12 +155,26 @@ impl DataDirWriter {
     }
 
     fn save_members(&mut self, now: Time, addresses: MemberAddresses) {
+        let ending = addresses.ending.clone();
         let members = self.unmet.with_known(now, addresses);
         self.state.send_if_modified(|known| {
-            let is_new = known.members != members;
+            let before = known.members.iter().map(|(id, _)| *id).chain(ending);
+            let departed = departed_members(before.chain(known.memory.departed.iter().copied()), &members);
+            let is_new = (&known.members, &known.memory.departed) != (&members, &departed);
             known.members = members;
+            known.memory.departed = departed;
             is_new
         });
+    }
+
+    /// An operator says that the saved members which this start has not met are gone for good.
+    pub(super) fn forget_unmet(&mut self, now: Time, effects: &EffectRunner) {
+        self.unmet = UnmetMembers::new(Vec::new());
+        self.save_members(now, effects.member_addresses(|_, _| false));
+    }
+
+    pub(super) fn note_restart(&self, restart: AnnouncedRestart) {
+        self.state.send_modify(|known| known.memory.restart = Some(restart));
     }
 
     pub(super) fn update_ring(&self, ring: Keyring) {
@@ -232,10 +234,8 @@ impl DataDirWriter {
     }
 
     /// Writes what is not written yet, but waits no longer than [`LEAVE_SAVE_MAX`].
-    pub(super) async fn finish(mut self, now: Time, members: Option<MemberAddresses>) {
-        if let Some(members) = members {
-            self.save_members(now, members);
-        }
+    pub(super) async fn finish(mut self, now: Time, members: MemberAddresses) {
+        self.save_members(now, members);
         self.state.send_modify(|known| known.view += 1);
         drop(self.state);
         if tokio::time::timeout(LEAVE_SAVE_MAX, self.task).await.is_err() {
@@ -257,32 +257,6 @@ impl DataDirWriter {
             let _ = closed.recv_timeout(UNLOCK_WAIT_MAX);
         }
     }
-}
-
-/// Replaces the configured keyring with the saved one, if the saved one is newer.
-fn load_saved_ring(dir: &mut DataDir, trust: &mut Trust, now: u64) -> Result<(), DataDirError> {
-    let Some(configured) = &trust.ring else {
-        if dir.has_ring() {
-            tracing::warn!(target: NODE_LOG, "this member has no key; the keyring in its data directory is not used");
-        }
-        return Ok(());
-    };
-    match dir.ring(configured, now)? {
-        KeyringChoice::Configured => {}
-        KeyringChoice::Saved(ring) => {
-            tracing::info!(target: NODE_LOG, revision = ring.revision(), in_use = ring.in_use().id(),
-                "using the saved keyring, which was changed in the running cluster");
-            trust.ring = Some(ring);
-        }
-        KeyringChoice::Replaced(aside) => {
-            tracing::warn!(target: NODE_LOG, aside = %aside.display(),
-                "other keys are configured than before: the saved keyring is set aside and not used");
-        }
-        KeyringChoice::Lost => {
-            tracing::warn!(target: NODE_LOG, "the saved keyring is damaged: the configured keys are used");
-        }
-    }
-    Ok(())
 }
 
 /// Saves what this member knows of the services of other members.
@@ -336,7 +310,7 @@ async fn save_changes(
         if !more {
             return;
         }
-        let DataDirState { id, drawn_id, epoch, address, members, ring, view: view_now, rules, rules_version } =
+        let DataDirState { id, drawn_id, epoch, address, members, memory, ring, view: view_now, rules, rules_version } =
             told.borrow_and_update().clone();
         let new_ring = ring.clone().filter(|_| ring != ring_kept).zip(configured.clone());
         let dir = Arc::clone(&dir);
@@ -348,6 +322,7 @@ async fn save_changes(
             rules_written.send_replace((rules_version, rules.as_ref().err().map(ToString::to_string)));
             let ring = new_ring.map_or(Ok(()), |(ring, configured)| dir.save_ring(&ring, &configured));
             let view = new_view.map_or(Ok(()), |view| view.save(&dir, id));
+            dir.memory = memory;
             dir.save(drawn_id, epoch, address, &members).and(rules).and(ring).and(view)
         };
         let saved = tokio::task::spawn_blocking(save).await;
@@ -370,7 +345,7 @@ async fn save_changes(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::saved_view::SAVED_AGE_MAX;
+    use crate::store::saved_view::{SAVED_AGE_MAX, SavedView};
     use tidings_core::effect::Event;
     use tidings_core::membership::{Generation, Member};
     use tidings_core::records::Instance;
@@ -385,23 +360,10 @@ mod tests {
         view.apply(&Event::ServiceUp { owner: NodeId(2), instance: Arc::new(Instance::new("web", addr).unwrap()) });
         view.publish();
         view.set_ready();
-        let mut config = Config {
-            cluster: "test".into(),
-            name: "me".into(),
-            zone: "".into(),
-            addr,
-            id: NodeId(1),
-            epoch: 1,
-            nonce: 2,
-            seed: 3,
-            seeds: Vec::new(),
-            must_join: false,
-            remembered: Vec::new(),
-            tuning: Default::default(),
-        };
-        let (path, panics) = (folder.path().to_owned(), Panics::new(Arc::new(|_, _| ())));
-        let (writer, _) =
-            DataDirWriter::open(path, &mut config, &mut Trust::default(), view.reader(), &panics).unwrap();
+        let (dir, start) = DataDir::open("test", folder.path(), NodeId(1), unix_ms() / 1_000).unwrap();
+        let opened = OpenedDataDir { dir, start, rules: Vec::new(), configured: None };
+        let panics = Panics::new(Arc::new(|_, _| ()));
+        let writer = DataDirWriter::start(opened, &Trust::default(), view.reader(), &panics);
         let mut writes = writer.figures.rules_written.subscribe();
         let mut wait_for_write = async || {
             tokio::time::timeout(SAVED_AGE_MAX / 2, writes.changed()).await.expect("a write begins").unwrap();

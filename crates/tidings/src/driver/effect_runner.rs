@@ -688,9 +688,20 @@ impl EffectRunner {
 
     /// Returns the addresses of other members, if any member has changed since the last call.
     pub(super) fn take_members(&mut self) -> Option<MemberAddresses> {
-        let addresses =
-            || MemberAddresses { known: self.node.known_addrs(), sought: self.node.sought_addrs().collect_tree() };
-        self.events.take_members_changed().then(addresses)
+        self.events.take_members_changed().then(|| self.member_addresses(|_, _| false))
+    }
+
+    /// A member that has ended, or that `is_leaving`, is not awaited after a restart.
+    pub(super) fn member_addresses(&self, is_leaving: impl Fn(&Node, NodeId) -> bool) -> MemberAddresses {
+        let is_ending = |id| self.node.has_member_ended(id) || is_leaving(&self.node, id);
+        let (ending, known): (Vec<_>, _) = self.node.known_addrs().into_iter().partition(|(id, _)| is_ending(*id));
+        let ending = ending.into_iter().map(|(id, _)| id).collect();
+        MemberAddresses { known, ending, sought: self.node.sought_addrs().collect_tree() }
+    }
+
+    /// Whether the last connection to this address has ended because the identity there is revoked.
+    pub(super) fn is_revoked_at(&self, addr: SocketAddr) -> bool {
+        self.streams.refusal_of(addr) == Some(crate::net::streams::HandshakeRefusal::PeerRevoked)
     }
 
     /// Returns this member's keyring, if it has changed since the last call.

@@ -1,6 +1,7 @@
 //! Runs one live member on a thread of its own. Each turn of its loop waits for input, reads the socket until it is
 //! empty, and then handles timers. The node gets its clock and its random numbers only from this driver.
 
+mod aside_watch;
 mod check_failures;
 mod check_runner;
 mod check_status;
@@ -28,7 +29,9 @@ mod neighbours;
 pub(crate) mod operator;
 mod program_instances;
 mod pulse;
+mod same_cluster;
 mod saved_members;
+mod saved_state;
 mod seed_list;
 mod shared_state;
 mod shared_writes;
@@ -49,6 +52,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
 
+use self::aside_watch::AsideWatch;
 pub(crate) use self::check_runner::{CheckFn, CheckRunner};
 pub(crate) use self::command::{DriverCommand, RegistrationRefusal};
 use self::data_dir_writer::DataDirWriter;
@@ -73,7 +77,6 @@ pub use self::stall_log::StallSummary;
 pub use self::warning_text::warning_text;
 pub(crate) use self::watchdog::WatchedLoop;
 pub use self::watchdog::{LoopProbe, STALLED_META};
-use crate::LIFECYCLE_LOG;
 use crate::driver::operator::{OperatorServer, is_operator_request};
 pub(crate) use crate::host::clock::MemberClock;
 pub use crate::host::clock::unix_ms;
@@ -87,14 +90,16 @@ use crate::net::socket::{BindError, Socket};
 use crate::net::streams::{InboundRequest, StreamsStartError};
 use crate::net::target::Target;
 use crate::registry::CONFIRM_WAIT_MAX;
-use crate::store::data_dir::DataDirError;
+use crate::store::aside::AsideState;
+use crate::store::data_dir::{AnnouncedRestart, DataDirError, PEERS_MAX};
 use crate::store::recorder::{RecordError, RecordPlan};
 use crate::trust::rotate::{Trust, TrustError};
+use crate::{LIFECYCLE_LOG, NODE_LOG};
 use tidings_core::effect::Input;
-use tidings_core::membership::{NodeId, Peer};
-use tidings_core::node::{PARTIAL_SET_BYTES_MAX, Tuning};
+use tidings_core::membership::{MemberState, NodeId, Peer};
+use tidings_core::node::{Node, PARTIAL_SET_BYTES_MAX, Tuning};
 use tidings_core::own::CHANGES_PER_TURN;
-use tidings_core::records::MemberTags;
+use tidings_core::records::{MemberTags, RestartPhase};
 use tidings_core::time::Time;
 use tidings_core::view::StopReason;
 
@@ -230,6 +235,7 @@ struct Driver {
     stall_figures: StallFigureCopier,
     troubles: TroubleWatch,
     data_dir: Option<DataDirWriter>,
+    aside: AsideWatch,
     /// Waits until the whole recording is in its file.
     recorded: Option<Box<dyn FnOnce()>>,
     /// Whether the program has asked the member to leave.
@@ -407,6 +413,10 @@ impl Driver {
             let neighbours = self.effects.neighbours();
             self.neighbours.send_if_modified(|known| std::mem::replace(known, neighbours) != *known);
         }
+        let folders = self.aside.follow(now, &mut self.effects, &self.seed_list.resolved.addrs);
+        if let Err(error) = self.release(folders) {
+            tracing::warn!(target: NODE_LOG, "{error}; it is tried again at the next start");
+        }
         if let Some(data_dir) = &mut self.data_dir {
             // The id is saved at once. Without the saved id, the next start would be another member. With an old
             // epoch, it would seem to be an earlier start.
@@ -427,6 +437,33 @@ impl Driver {
             self.leaves_at.get_or_insert(now + LEAVE_LINGER);
         }
         self.leaves_at.is_some_and(|at| at <= now).then_some(StopReason::Left)
+    }
+
+    /// Takes state that was set aside into use.
+    fn release(&mut self, folders: Vec<AsideState>) -> Result<(), DataDirError> {
+        for folder in folders {
+            let members = aside_watch::release(folder, &mut self.effects)?;
+            self.shared.releases.send_replace(());
+            // Seeds are tried for ever, so the saved members are needed only if none of them is here.
+            if !self.shared.reader.members().iter().any(|one| members.contains(&one.peer.addr)) {
+                self.seed_list.add(members);
+                self.update_seeds();
+            }
+        }
+        Ok(())
+    }
+
+    fn set_restart(&mut self, phase: RestartPhase) {
+        if let (RestartPhase::Announced { seconds }, Some(data_dir)) = (phase, &self.data_dir) {
+            let members = self.shared.reader.members();
+            let mut locked = self.shared.writes.lock();
+            let reachable = members.iter().filter(|one| one.state == MemberState::Reachable);
+            let agents = reachable.filter(|one| one.back_within.is_some() || locked.writes.own().is_agent(one.peer.id));
+            let agents = agents.map(|one| one.peer.id).take(PEERS_MAX).collect();
+            drop(locked);
+            data_dir.note_restart(AnnouncedRestart { until_ms: unix_ms() + 1_000 * u64::from(seconds), agents });
+        }
+        let _ = self.effects.handle_input(Input::SetRestart(phase));
     }
 
     /// Handles a command. Changes of instances that wait in a row make one snapshot together, and none waits for more.
@@ -526,7 +563,16 @@ impl Driver {
             },
             DriverCommand::Tags(edit, done) => drop(done.send(self.effects.edit_tags(edit))),
             DriverCommand::Import(inputs, done) => drop(done.send(self.effects.handle_all(inputs))),
-            DriverCommand::SetRestart(phase) => drop(self.effects.handle_input(Input::SetRestart(phase))),
+            DriverCommand::SetRestart(phase) => self.set_restart(phase),
+            DriverCommand::ReleaseAside(done) => {
+                let folders = self.aside.take_latest();
+                let _ = done.send(self.release(folders));
+            }
+            DriverCommand::ForgetSavedMembers => {
+                if let Some(data_dir) = &mut self.data_dir {
+                    data_dir.forget_unmet(self.shared.clock.now(), &self.effects);
+                }
+            }
             DriverCommand::Stats(done) => {
                 let mut stats = self.effects.stats();
                 if let Some(data_dir) = &self.data_dir {
@@ -560,7 +606,7 @@ impl Driver {
         self.effects.close();
         if let (StopReason::Left, Some(data_dir)) = (reason, self.data_dir.take()) {
             data_dir.save_view(&mut self.effects);
-            data_dir.finish(self.shared.clock.now(), self.effects.take_members()).await;
+            data_dir.finish(self.shared.clock.now(), self.effects.member_addresses(Node::is_member_draining)).await;
         }
     }
 }

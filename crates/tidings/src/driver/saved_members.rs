@@ -7,10 +7,15 @@ use tidings_core::node::DOWN_KEPT;
 use tidings_core::sorted_map::SortedSet;
 use tidings_core::time::Time;
 
+/// Limit on the members that are saved although they are gone, so that a later start recognises their cluster.
+const DEPARTED_SAVED_MAX: usize = 1_024;
+
 /// What the node knows of the addresses of other members.
 pub(super) struct MemberAddresses {
-    /// The members that the node has met, and that have not left.
+    /// The members that the node has met, and that may still run.
     pub(super) known: Vec<(NodeId, SocketAddr)>,
+    /// Those that it lists, but that have ended or are about to.
+    pub(super) ending: Vec<NodeId>,
     /// The addresses that the node still tries.
     pub(super) sought: SortedSet<SocketAddr>,
 }
@@ -32,7 +37,8 @@ impl UnmetMembers {
     /// another member has its address, or when the cluster has gone on without it for as long as it lists a member that
     /// is down.
     pub(super) fn with_known(&mut self, now: Time, addresses: MemberAddresses) -> Vec<(NodeId, SocketAddr)> {
-        let MemberAddresses { mut known, sought } = addresses;
+        let MemberAddresses { mut known, ending, sought } = addresses;
+        self.members.retain(|(id, _)| !ending.contains(id));
         self.in_cluster_since = (!known.is_empty()).then(|| self.in_cluster_since.unwrap_or(now));
         if self.in_cluster_since.is_some_and(|since| now.since(since) >= DOWN_KEPT) {
             self.members.clear();
@@ -44,6 +50,13 @@ impl UnmetMembers {
     }
 }
 
+/// The first of the members `met` that are not saved with an address, each once.
+pub(super) fn departed_members(met: impl Iterator<Item = NodeId>, saved: &[(NodeId, SocketAddr)]) -> Vec<NodeId> {
+    let mut listed = SortedSet::new();
+    listed.extend(saved.iter().map(|(id, _)| *id));
+    met.filter(|id| listed.insert(*id)).take(DEPARTED_SAVED_MAX).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -53,7 +66,11 @@ mod tests {
     }
 
     fn addresses(known: &[(NodeId, SocketAddr)], sought: &[u16]) -> MemberAddresses {
-        MemberAddresses { known: known.to_vec(), sought: sought.iter().map(|port| at(0, *port).1).collect() }
+        MemberAddresses {
+            ending: Vec::new(),
+            known: known.to_vec(),
+            sought: sought.iter().map(|port| at(0, *port).1).collect(),
+        }
     }
 
     #[test]

@@ -52,8 +52,10 @@ pub(crate) struct SharedDriverState {
     pub(crate) desk: Arc<OperatorDesk>,
     /// The view that an earlier start saved in the data directory.
     pub(crate) saved: Option<SavedView>,
-    /// Whether an earlier start saved other members in the data directory.
-    pub(crate) had_members: bool,
+    /// The addresses of the members that an earlier start knew, and that may still run.
+    pub(crate) awaited: Vec<SocketAddr>,
+    /// Changes whenever state that was set aside is released.
+    pub(crate) releases: watch::Sender<()>,
     /// Whether the user has named join targets. The default target of `Builder::from_env` does not count.
     pub(crate) has_named_targets: bool,
     /// Counts the program's calls and tasks, and admits no new ones once the member drains.

@@ -19,6 +19,7 @@ use super::measurer::Measurer;
 use super::member_troubles::TroubleWatch;
 use super::program_instances::ProgramInstances;
 use super::pulse::LoopPulse;
+use super::saved_state::{self, SavedState};
 use super::seed_list::SeedList;
 use super::shared_state::SharedDriverState;
 use super::shared_writes::SharedWrites;
@@ -84,11 +85,16 @@ impl Driver {
         let mut config = new_config(&plan, local)?;
         let mut view = View::new();
         view.fail_over_to(plan.failover.clone());
-        let path = plan.data_dir.clone();
-        let open_dir = |path| DataDirWriter::open(path, &mut config, &mut plan.trust, view.reader(), &panics);
-        let (data_dir, saved) = path.map(open_dir).transpose()?.unzip();
-        let saved_address = data_dir.as_ref().map(DataDirWriter::saved_address).unwrap_or_default();
         let seeds_found = seeds::resolve_first(&plan.join).await;
+        let (data_dir, saved) = match plan.data_dir.clone() {
+            Some(path) => {
+                let opening = saved_state::open(&path, &mut plan, &mut config, &seeds_found.addrs, clock.now());
+                let (opened, saved) = opening.await?;
+                (Some(DataDirWriter::start(opened, &plan.trust, view.reader(), &panics)), saved)
+            }
+            None => (None, SavedState::default()),
+        };
+        let saved_address = data_dir.as_ref().map(DataDirWriter::saved_address).unwrap_or_default();
         let own_address = choose_address(&plan, &mut config, saved_address, &seeds_found, clock).await?;
         let (queue, inbound) = mpsc::channel(INBOUND_QUEUE_MAX);
         let (streams, certificate_end) = start_streams(&plan, &socket, queue, &panics)?;
@@ -118,7 +124,7 @@ impl Driver {
         let seal = trust.seal(&config.cluster, &node.peer(), now);
         let rotation = Rotation::new(trust.clone(), tag, now);
         let base = SharedDriverState::new(&plan, &config, node.peer(), &socket, view.reader(), clock, &panics);
-        let shared = Arc::new(SharedDriverState { saved: saved.flatten(), certificate_end, ..base });
+        let shared = Arc::new(SharedDriverState { saved: saved.view, awaited: saved.awaited, certificate_end, ..base });
         let (tell_found, behind_balancers) = mpsc::channel(1);
         let search = seed_list.search(Arc::clone(&shared), plan.trust.clone(), tell_found);
         tokio::spawn(panics.clone().contained("asks balancers for members", search));
@@ -170,6 +176,9 @@ impl Driver {
             // A node accepts them as its first input.
             let _ = effects.handle_input(Input::SetTags(plan.tags));
         }
+        if let Some((view, restart)) = shared.saved.as_ref().zip(saved.restart) {
+            effects.handle_all(saved_state::instances_before_restart(view, &restart));
+        }
         Ok(Self {
             effects,
             instances: ProgramInstances::new(Arc::clone(&shared), plan.watched),
@@ -193,6 +202,7 @@ impl Driver {
             doubts,
             commands,
             data_dir,
+            aside: saved.aside,
             recorded: recorded.map(|wait| Box::new(wait) as Box<dyn FnOnce()>),
             is_leaving: false,
             leaves_at: None,
@@ -285,7 +295,8 @@ impl SharedDriverState {
         let local = socket.local_addr();
         Self {
             saved: None,
-            had_members: !config.remembered.is_empty(),
+            awaited: Vec::new(),
+            releases: watch::Sender::new(()),
             has_named_targets: plan.has_named_targets,
             clock,
             cluster: Arc::clone(&config.cluster),

@@ -146,7 +146,7 @@ fn temporary_addresses() -> Vec<IpAddr> {
     std::fs::read_to_string("/proc/self/net/if_inet6").unwrap_or_default().lines().filter_map(temporary).collect()
 }
 
-const NETLINK_ROUTE: i32 = 0;
+pub(super) const NETLINK_ROUTE: i32 = 0;
 const RTM_GETLINK: u16 = 18;
 const IFF_LOOPBACK: u32 = 8;
 const IFLA_MASTER: u16 = 10;

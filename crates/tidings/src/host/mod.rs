@@ -5,6 +5,7 @@
 pub(crate) mod clock;
 pub(crate) mod command;
 pub(crate) mod descriptors;
+pub(crate) mod guests;
 pub(crate) mod interfaces;
 pub(crate) mod ipv6_only;
 pub(crate) mod machine;

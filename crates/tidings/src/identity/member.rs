@@ -76,6 +76,11 @@ impl MemberIdentity {
         self.files.load_full()
     }
 
+    /// Refuses the identities that rules which are set aside have revoked. Call it before the node starts.
+    pub(crate) fn also_revoke(&self, aside: &RuleBook) {
+        self.state.send_modify(|state| Arc::make_mut(state).rules.also_revoke(aside.access().rules()));
+    }
+
     /// Makes all further handshakes use these files.
     pub(crate) fn set_files(&self, files: IdentityFiles) {
         self.files.store(Arc::new(files));

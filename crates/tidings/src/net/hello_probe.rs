@@ -12,7 +12,7 @@ use crate::trust::rotate::Trust;
 use crate::trust::seal::Seal;
 use tidings_core::membership::{Generation, NodeId, Peer};
 use tidings_core::time::Time;
-use tidings_core::wire::{DATAGRAM_BYTES_MAX, SEAL_BYTES, decode_hello_answer, encode_hello};
+use tidings_core::wire::{DATAGRAM_BYTES_MAX, SEAL_BYTES, decode_hello_answer, encode_hello, members_in_hello_answer};
 
 /// How many Hellos are sent before an address counts as silent.
 const TRIES: u32 = 3;
@@ -49,6 +49,15 @@ impl<'a> HelloProbe<'a> {
     /// # Errors
     /// `TimedOut` if no member of this cluster answers, or what the system reports about the datagram.
     pub(crate) async fn ask(&mut self, size: HelloSize, each_max: Duration) -> io::Result<Peer> {
+        self.ask_for_members(size, each_max).await.map(|(member, _)| member)
+    }
+
+    /// Like [`ask`](Self::ask), and also returns the other members that fit into the answer.
+    pub(crate) async fn ask_for_members(
+        &mut self,
+        size: HelloSize,
+        each_max: Duration,
+    ) -> io::Result<(Peer, Vec<Peer>)> {
         let socket = ConnectedPort::open(self.to).await?;
         let cookie = self.me.nonce.wrapping_add(self.sent);
         for _ in 0..TRIES {
@@ -72,14 +81,13 @@ impl<'a> HelloProbe<'a> {
     }
 
     /// Waits for the answer that repeats the cookie. All other datagrams are ignored.
-    async fn answer(&mut self, socket: &ConnectedPort, cookie: u64) -> io::Result<Peer> {
+    async fn answer(&mut self, socket: &ConnectedPort, cookie: u64) -> io::Result<(Peer, Vec<Peer>)> {
         let mut buffer = [0; DATAGRAM_BYTES_MAX + 1];
         loop {
             let len = socket.recv(&mut buffer).await?;
-            let opened = self.seal.open(&mut buffer[..len], |_| None).ok();
-            match opened.and_then(|opened| decode_hello_answer(opened.bytes)) {
-                Some((member, repeated)) if repeated == cookie => return Ok(member),
-                _ => {}
+            let Ok(opened) = self.seal.open(&mut buffer[..len], |_| None) else { continue };
+            if let Some((member, _)) = decode_hello_answer(opened.bytes).filter(|(_, repeated)| *repeated == cookie) {
+                return Ok((member, members_in_hello_answer(opened.bytes)));
             }
         }
     }

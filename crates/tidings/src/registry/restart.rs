@@ -23,7 +23,7 @@ impl AgentSeam<'_> {
 
     /// Tells the members that wait for this one that it has registered all its instances again. They drop the others.
     pub fn announce_restored(self) {
-        if self.had_members() {
+        if !self.awaited_members().is_empty() {
             // If the member has stopped, the others learn that instead.
             let _ = self.driver().send(DriverCommand::SetRestart(RestartPhase::Restored));
         }

@@ -16,6 +16,7 @@ use crate::driver::name_counters::ServiceCounters;
 use crate::driver::stats::MemberStats;
 use crate::driver::{DriverCommand, LoopPulse, MeasureRequest, Measured, MemberClock, MemberTroubles};
 use crate::host::panics::Panics;
+use crate::store::data_dir::DataDirError;
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
 use tidings_core::detector::Rtt;
@@ -86,9 +87,31 @@ impl<'a> AgentSeam<'a> {
         Box::new(move || shared.peer().id)
     }
 
-    /// Whether the data directory named other members at the start: an earlier start knew them, and they had not left.
-    pub fn had_members(self) -> bool {
-        self.driver().shared().had_members
+    /// The addresses of the members that an earlier start knew, and that may still run.
+    pub fn awaited_members(self) -> &'a [SocketAddr] {
+        &self.0.driver().shared().awaited
+    }
+
+    /// Why a process that has answered does not let this member join; `None` if none has refused it.
+    pub fn join_refusal(self) -> Option<String> {
+        let shared = self.driver().shared();
+        let of_identity = || shared.join_diagnosis.load_full().filter(|found| found.is_about_identity);
+        shared.refusal().map(|warning| warning.to_string()).or_else(|| Some(of_identity()?.text.clone()))
+    }
+
+    /// Stops saving the members that this start has not met, so that no later start waits for them.
+    pub fn forget_saved_members(self) -> Result<(), StopReason> {
+        self.driver().send(DriverCommand::ForgetSavedMembers)
+    }
+
+    /// Takes into use all the state of earlier clusters that is set aside.
+    pub async fn release_aside(self) -> Result<Result<(), DataDirError>, StopReason> {
+        self.driver().request(DriverCommand::ReleaseAside).await
+    }
+
+    /// Changes whenever state that was set aside is released.
+    pub fn releases(self) -> watch::Receiver<()> {
+        self.driver().shared().releases.subscribe()
     }
 
     /// All counters, by their parts.

@@ -10,12 +10,14 @@ use fs4::TryLockError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::aside::AsideState;
 use super::saved_cluster;
 use super::state_file::{StateFile, private, reads_whole, restrict};
 use crate::NODE_LOG;
 use crate::host::descriptors::NotForChildren;
 pub use tidings_core::journal::DataDirError;
 use tidings_core::membership::{EPOCH_MAX, Epoch, NodeId};
+use tidings_core::sorted_map::SortedSet;
 
 /// Limit on members whose addresses are saved. If there are more, only the first ones are saved.
 pub(crate) const PEERS_MAX: usize = 4_096;
@@ -23,7 +25,7 @@ pub(crate) const PEERS_MAX: usize = 4_096;
 /// Size limit of the file with the member's own state, in bytes. [`PEERS_MAX`] members take a fifth of it.
 pub(crate) const MEMBER_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
-const MEMBER: StateFile = StateFile { name: "member.jsonl", bytes_max: MEMBER_BYTES_MAX };
+pub(super) const MEMBER: StateFile = StateFile { name: "member.jsonl", bytes_max: MEMBER_BYTES_MAX };
 const LOCK: &str = "lock";
 
 pub(crate) fn io_error(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> DataDirError {
@@ -44,6 +46,29 @@ pub struct SavedStart {
     pub peers: Vec<(NodeId, SocketAddr)>,
     /// The error if the id and epoch of this start could not be saved, for example on a full disk.
     pub unwritten: Option<DataDirError>,
+}
+
+/// What tells the next start whether it is in the same cluster, and whom it awaits.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ClusterMemory {
+    /// A hash of the stated join targets. Releases before 0.3.0 have not saved it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) seeds: Option<u64>,
+    /// The members that have left, ended or begun to drain, the latest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) departed: Vec<NodeId>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) restart: Option<AnnouncedRestart>,
+}
+
+/// The planned restart with which a run has ended.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct AnnouncedRestart {
+    /// When it is over, in milliseconds since the Unix epoch.
+    pub(crate) until_ms: u64,
+    /// The other agents that were reachable or restarting.
+    pub(crate) agents: Vec<NodeId>,
 }
 
 /// What a member saves of its own address.
@@ -82,6 +107,8 @@ enum MemberFileEntry {
         epoch: Epoch,
         #[serde(flatten)]
         address: SavedAddress,
+        #[serde(flatten)]
+        memory: ClusterMemory,
     },
     /// Another member.
     Peer { id: NodeId, address: SocketAddr },
@@ -97,6 +124,8 @@ pub struct DataDir {
     lost: u64,
     /// The name of the cluster, until it is saved.
     unsaved_cluster: Option<String>,
+    /// Is written by [`save`](Self::save).
+    pub(crate) memory: ClusterMemory,
 }
 
 impl DataDir {
@@ -109,14 +138,21 @@ impl DataDir {
     /// See [`DataDirError`]. The directory of another cluster is refused before anything in it changes.
     pub fn open(cluster: &str, path: &Path, fresh: NodeId, now: u64) -> Result<(Self, SavedStart), DataDirError> {
         make_private(path).map_err(io_error("make the directory", path))?;
+        refuse_pipes(path)?;
         let lock = lock(path)?;
         let unsaved_cluster = (!saved_cluster::check(path, cluster)?).then(|| cluster.to_owned());
         super::json_files::convert(path, now)?;
-        let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster };
+        let memory = ClusterMemory::default();
+        let mut dir =
+            Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0, unsaved_cluster, memory };
         let (mut before, mut address, mut peers) = (None, SavedAddress::default(), Vec::new());
         for entry in dir.recover(MEMBER, now)? {
             match entry {
-                MemberFileEntry::Member { id, epoch, address: last } => (before, address) = (Some((id, epoch)), last),
+                MemberFileEntry::Member { id, epoch, address: last, memory } => {
+                    before = Some((id, epoch));
+                    address = last;
+                    dir.memory = memory;
+                }
                 MemberFileEntry::Peer { id, address } => peers.push((id, address)),
             }
         }
@@ -152,7 +188,7 @@ impl DataDir {
             self.unsaved_cluster = None;
         }
         let peers = peers.iter().take(PEERS_MAX).map(|&(id, address)| MemberFileEntry::Peer { id, address });
-        let member = MemberFileEntry::Member { id: self.id, epoch: self.epoch, address };
+        let member = MemberFileEntry::Member { id: self.id, epoch: self.epoch, address, memory: self.memory.clone() };
         self.write(MEMBER, &std::iter::once(member).chain(peers).collect::<Vec<_>>())
     }
 
@@ -202,6 +238,35 @@ pub(super) fn last_address(dir: &Path) -> Option<std::net::IpAddr> {
         MemberFileEntry::Member { address, .. } => Some(address.last()?.ip()),
         MemberFileEntry::Peer { .. } => None,
     })
+}
+
+/// Reads the members of a folder that was set aside.
+pub(super) fn read_aside(dir: &Path) -> Result<AsideState, DataDirError> {
+    let mut state = AsideState { path: dir.to_owned(), own: None, members: SortedSet::new(), addresses: Vec::new() };
+    for entry in MEMBER.read(dir)?.entries {
+        match entry {
+            MemberFileEntry::Member { id, memory, .. } => {
+                state.own = Some(id);
+                state.members.extend(memory.departed);
+            }
+            MemberFileEntry::Peer { id, address } => {
+                state.members.insert(id);
+                state.addresses.push(address);
+            }
+        }
+    }
+    Ok(state)
+}
+
+/// To open a named pipe would hang the start.
+fn refuse_pipes(dir: &Path) -> Result<(), DataDirError> {
+    #[cfg(unix)]
+    for path in fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if fs::metadata(&path).is_ok_and(|about| std::os::unix::fs::FileTypeExt::is_fifo(&about.file_type())) {
+            return Err(io_error("read", &path)(io::Error::other("it is a named pipe, and no file; delete it")));
+        }
+    }
+    Ok(())
 }
 
 /// Creates the directory and its missing parents. Only the owner can use them.

@@ -1,5 +1,6 @@
 //! What a member writes to its disk: the data directory with its files, and recordings.
 
+pub(crate) mod aside;
 pub(crate) mod copy_check;
 pub(crate) mod data_dir;
 pub(crate) mod disk_watch;

@@ -19,7 +19,10 @@ const FILE_BYTES_MAX: u64 = 4_096;
 /// It belongs to another cluster, or its name cannot be read.
 pub fn check(dir: &Path, cluster: &str) -> Result<bool, DataDirError> {
     let path = dir.join(FILE);
-    if !path.exists() {
+    // After a power cut, some file systems leave a new file with only zeros.
+    let has_only_zeros = |bytes: Vec<u8>| bytes.iter().all(|byte| *byte == 0);
+    let is_small = std::fs::metadata(&path).is_ok_and(|about| about.is_file() && about.len() <= FILE_BYTES_MAX);
+    if !path.exists() || (is_small && std::fs::read(&path).is_ok_and(has_only_zeros)) {
         return Ok(false);
     }
     let text = read_text_file(&path, FILE_BYTES_MAX).map_err(io::Error::other).map_err(io_error("read", &path))?;

@@ -15,6 +15,7 @@ use super::view_file::{SavedMember, VIEW_FILE, ViewFileContent};
 use crate::host::interfaces;
 use tidings_core::effect::{Event, Report};
 use tidings_core::identity::AccessRules;
+use tidings_core::membership::NodeId;
 use tidings_core::view::{KeepReason, OwnMachine, View, ViewReader};
 
 /// Limit on saved instances. Further ones are counted and logged, and saved when there is room.
@@ -119,15 +120,24 @@ impl SavedView {
 }
 
 impl DataDir {
-    /// Reads the saved view. Returns `None` if no view is saved, or if it is older than [`SAVED_AGE_MAX`].
-    pub(crate) fn saved_view(&mut self, has_identity: bool, now: u64) -> Result<Option<SavedView>, DataDirError> {
+    /// Reads the saved view, without the members that are `gone`. Returns `None` if no view is saved, or if it is older
+    /// than [`SAVED_AGE_MAX`].
+    pub(crate) fn saved_view(
+        &mut self,
+        has_identity: bool,
+        gone: &[NodeId],
+        now: u64,
+    ) -> Result<Option<SavedView>, DataDirError> {
         let owners = has_identity.then(|| self.saved_owners(now)).transpose()?;
         let path = self.path().join(VIEW_FILE);
         restrict(&path);
-        let content = ViewFileContent::read(self.path())?;
+        let mut content = ViewFileContent::read(self.path())?;
         if content.lost > 0 {
             mend(&path, content.lost, content.used, now, || content.write_whole(self.path()));
             self.note_lost(content.lost);
+        }
+        for id in gone {
+            content.members.remove(id);
         }
         Ok(SavedView::of(content, owners, last_address(self.path()), now))
     }

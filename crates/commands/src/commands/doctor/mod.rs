@@ -30,8 +30,8 @@ use self::members::{
 };
 use self::restart::{about_restart, has_data_dir};
 use self::services::{
-    about_addresses, about_failover, about_gone_services, about_maintenance, about_marks, about_mismatches,
-    about_own_maintenance, about_services, about_weights, path_of_notable_instances,
+    about_absent_agents, about_addresses, about_failover, about_gone_services, about_maintenance, about_marks,
+    about_mismatches, about_own_maintenance, about_services, about_weights, path_of_notable_instances,
 };
 use self::shared::about_shared;
 use super::Common;
@@ -46,7 +46,8 @@ use crate::exit::{CliFailure, Exit};
 use crate::output::faults::MemberFaults;
 pub(super) use crate::output::notices::{NAMED_MAX, named};
 use crate::output::{Output, table};
-use tidings_agent_runtime::v2::{AgentJson, IdentityJson, MembersJson};
+use tidings_agent_runtime::fallback::END_OF_WAIT;
+use tidings_agent_runtime::v2::{AgentJson, IdentityJson, MaintenanceScopeJson, MembersJson};
 
 /// An answer of the agent that takes longer than this is reported as slow.
 const SLOW: Duration = Duration::from_millis(500);
@@ -239,6 +240,10 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
         let path = path_of_notable_instances();
         examine(&mut report, api, "addresses", &path, &[about_addresses, about_marks, about_maintenance]).await?;
     }
+    // An agent of 0.2.0 lacks this route.
+    if let Ok(scope) = api.read::<MaintenanceScopeJson>("/v2/maintenance").await {
+        about_absent_agents(&mut report, &scope);
+    }
     examine(&mut report, api, "listeners", "/v2/address-mismatches", &[about_mismatches]).await?;
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));
@@ -317,9 +322,11 @@ fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
             "check UDP, both ways, between this machine and the others at the addresses of tidings members"
         };
         report.say(Grade::Wrong, "network", format!("{name} reaches no other member"), next);
+    } else if let Some(why) = &agent.waits_because {
+        let next = format!("check the addresses given to --join, the key, and UDP; {END_OF_WAIT}");
+        report.say(Grade::Wrong, "network", format!("{name} cannot tell which services exist: {why}"), next);
     } else if agent.alone {
-        let next = "check the addresses given to --join, and UDP to them; tidings join HOST:PORT adds another; \
-            if all others are gone for good, stop the agent and remove member.jsonl from its data directory";
+        let next = "check the addresses given to --join, and UDP to them; tidings join HOST:PORT adds another";
         report.say(Grade::Warn, "network", format!("{name} is alone: no member to join has answered"), next);
     } else if agent.partition.is_some() {
         let found = format!("a partition is suspected: many members became unreachable for {name} at once");
@@ -327,6 +334,11 @@ fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
         report.say(Grade::Wrong, "network", found, next);
     } else {
         report.ok("network", format!("{name} is neither isolated nor partitioned"));
+    }
+    if !agent.set_aside.is_empty() {
+        let found = format!("the saved state of another cluster is set aside in {}", named(&agent.set_aside));
+        let next = "if it belongs to this cluster, run tidings withheld release; if not, you can delete that folder";
+        report.say(Grade::Warn, "aside", found, next);
     }
     match &*agent.status {
         "ready" if agent.draining => {

@@ -11,7 +11,8 @@ use crate::commands::outages::{gone, outage_name};
 use crate::commands::situation;
 use crate::output::notices::ClusterNotices;
 use tidings_agent_runtime::v2::{
-    AddressMismatchesJson, InstanceJson, InstancesJson, ServiceSummaryJson, ServicesJson, StatsJson,
+    AddressMismatchesJson, InstanceJson, InstancesJson, MaintenanceScopeJson, ServiceSummaryJson, ServicesJson,
+    StatsJson,
 };
 use tidings_agent_runtime::verdicts::calls::{LEAVE_LOOPBACK, ON_REMOTE_LOOPBACK};
 
@@ -109,6 +110,17 @@ pub(super) fn about_own_maintenance(report: &mut DoctorReport, stats: &StatsJson
     if stats.stats.get("agent_open_maintenance").is_some_and(|count| *count > 0) {
         let found = "this agent is in a maintenance without a time limit, so new instances here get no calls either";
         report.say(Grade::Warn, "maintenance", found, "tidings maint off ends it");
+    }
+}
+
+/// The maintenance of a machine outlasts its agent, and a new machine may inherit the address.
+pub(super) fn about_absent_agents(report: &mut DoctorReport, scope: &MaintenanceScopeJson) {
+    let machines: Vec<_> = scope.absent_agents.iter().map(|one| format!("{} of {}", one.machine, one.member)).collect();
+    if !machines.is_empty() {
+        let found = format!("these addresses stay in maintenance while their agents are gone: {}", named(&machines));
+        let next =
+            "programs that start there get no calls; to end that, start an agent there and run tidings maint off";
+        report.say(Grade::Warn, "maintenance", found, next);
     }
 }
 

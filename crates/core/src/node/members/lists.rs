@@ -26,6 +26,7 @@ impl Node {
         from: Peer,
         out: &mut Outbox,
     ) {
+        self.note_agents_not_restarting(members);
         let mut buried = Vec::new();
         let was_away = self.was_away(now, from.id);
         let needs_leave_messages = self.enforces(IdentityCheck::MemberRecord);

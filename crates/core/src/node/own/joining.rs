@@ -396,6 +396,7 @@ impl Node {
     ) {
         let Some(rounds) = rounds.filter(|_| !want.is_empty()) else {
             self.own.joining.end_pull();
+            self.await_agents_before_restart(now, out);
             self.announce_own_bulk(now);
             self.become_joined(out);
             return;

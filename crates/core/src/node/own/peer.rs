@@ -212,6 +212,13 @@ impl Node {
             self.counters.new_ids_limited += 1;
             return;
         }
+        let before = self.config.id;
+        self.replace_id(now, out);
+        out.events.push(Event::Warning(Warning::IdReplaced { id: before, addr: rival.addr, taken: self.config.id }));
+    }
+
+    /// Goes on under a new id, with the same instances.
+    pub(in crate::node) fn replace_id(&mut self, now: Time, out: &mut Outbox) {
         let random = self.rng.random();
         let before = self.config.id;
         let id = self.id_from(random);
@@ -221,7 +228,6 @@ impl Node {
         // harmless, because datagrams may be lost anyway.
         out.datagrams.clear();
         self.own.notices.forget_receipts();
-        out.events.push(Event::Warning(Warning::IdReplaced { id: before, addr: rival.addr, taken: id }));
         let records: Vec<_> = self.table.live_bodies(before).filter(|(key, _)| !key.introduces_owner()).collect();
         self.drop_records(before, GoneReason::OwnerRestarted, out);
         self.reports.forget_self(out);

@@ -253,7 +253,11 @@ impl Node {
                 for delta in own {
                     self.take_delta(now, delta, Some(self.roster.position()), sender, out);
                 }
-                self.responder().page(&asker, after)
+                let mut page = self.responder().page(&asker, after);
+                if let FrameResponse::Pulled { members, .. } = &mut page {
+                    self.mark_final_departures(members);
+                }
+                page
             }
             FrameRequest::Compare { asker, salt, sums, members } => {
                 self.add_requester(now, from, asker, out);

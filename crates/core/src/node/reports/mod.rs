@@ -7,6 +7,7 @@ mod batches;
 pub(super) mod imports;
 #[cfg(test)]
 mod imports_tests;
+mod joint_restart;
 mod pages;
 pub(super) mod restart;
 #[cfg(test)]
@@ -43,6 +44,7 @@ pub(super) struct Reports {
     /// The reports of the present input that an outbox cannot hold, each with the number of events before it there.
     packed: Vec<(usize, Report)>,
     restarts: restart::AwaitedRestarts,
+    agents_before: joint_restart::AgentsBeforeRestart,
     imports: imports::Imports,
     /// The pages of other agents that the ledger has yet to read, by number and owner.
     changed_pages: SortedSet<(u16, NodeId)>,
@@ -59,6 +61,7 @@ impl Reports {
             proven_batches: ReportBatches::with_proof(),
             packed: Vec::new(),
             restarts: restart::AwaitedRestarts::default(),
+            agents_before: joint_restart::AgentsBeforeRestart::default(),
             imports: imports::Imports::default(),
             changed_pages: SortedSet::new(),
         }

@@ -12,7 +12,7 @@ use crate::membership::roster::RosterEntry;
 use crate::membership::status_update::Finding;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::node::Node;
-use crate::records::{Key, Owner, PackedInstance, RestartPhase};
+use crate::records::{Instance, Key, Owner, PackedInstance, RestartPhase};
 use crate::sorted_map::SortedMap;
 use crate::time::Time;
 
@@ -45,6 +45,18 @@ impl Node {
             _ => entry.status.finding != Finding::Forgotten,
         };
         self.roster.iter().filter(|(_, entry)| may_return(entry)).map(|(id, entry)| (id, entry.peer.addr)).collect()
+    }
+
+    /// Whether a known member is known to have ended.
+    pub fn has_member_ended(&self, id: NodeId) -> bool {
+        self.roster.get(id).is_some_and(RosterEntry::has_ended)
+    }
+
+    /// Whether a member has begun its drain: it has instances, and has marked them all.
+    pub fn is_member_draining(&self, id: NodeId) -> bool {
+        let mut instances = self.table.live(id).filter_map(|(_, _, held)| held.instance()).peekable();
+        let is_marked = |one: PackedInstance| one.status_word() == "draining" && !one.has_meta(Instance::DRAINED);
+        instances.peek().is_some() && instances.all(is_marked)
     }
 
     /// Holds back the reports from the index `first` on that would take a restarting member from the program.
@@ -150,7 +162,9 @@ impl AwaitedRestarts {
     /// Begins, continues or ends the wait for a member, as its new state requires.
     fn follow(&mut self, now: Time, member: &Arc<Member>, events: &mut Vec<Report>) {
         let id = member.peer.id;
-        if let Some(restart) = self.0.get_mut(&id).filter(|restart| member.peer.epoch() > restart.member.peer.epoch()) {
+        // An agent from a saved view has no nonce, and may turn out to have run all along.
+        let start = |member: &Member| (member.peer.epoch(), member.peer.nonce);
+        if let Some(restart) = self.0.get_mut(&id).filter(|restart| start(member) > start(&restart.member)) {
             restart.is_back = true;
             restart.departure.clear();
         }
@@ -198,9 +212,8 @@ fn has_failed(member: &Member) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::effect::Input;
+    use crate::effect::{Input, InstanceBeforeRestart};
     use crate::node::tests::{TestNodes, addr, config};
-    use crate::records::Instance;
     use crate::view::View;
 
     const WITHIN: Duration = Duration::from_secs(20);
@@ -240,6 +253,27 @@ mod tests {
         }
         seen.dedup();
         seen.into_iter().skip_while(|ports| ports.len() < 3).collect()
+    }
+
+    /// Member 3 joins with an instance of member 2 from its saved view. Returns its healthy instances now and later.
+    fn healthy_at_joiner(mut nodes: TestNodes) -> [usize; 2] {
+        let owner = crate::membership::Peer { nonce: 0, ..nodes.node(2).peer() };
+        leave(&mut nodes);
+        let instance = Arc::new(Instance::new("web", addr(81)).expect("valid").with_id("a"));
+        let saved = InstanceBeforeRestart { owner, name: "n2".into(), zone: "".into(), within: WITHIN, instance };
+        nodes.start_with(config(3, 1, &[1]), Input::KeepIfRestarting(Box::new(saved)));
+        [Duration::from_secs(1), WITHIN].map(|wait| {
+            nodes.run(wait);
+            let mut view = View::new();
+            nodes.events_of(3).for_each(|event| view.apply(event));
+            view.publish().iter().map(|service| service.healthy_len()).sum()
+        })
+    }
+
+    #[test]
+    fn an_agent_that_is_back_first_keeps_the_instances_of_one_that_restarts_and_not_of_one_that_has_left() {
+        assert_eq!(healthy_at_joiner(announced(2)), [1, 0]);
+        assert_eq!(healthy_at_joiner(TestNodes::joined(2)), [0, 0]);
     }
 
     #[test]

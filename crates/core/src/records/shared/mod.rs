@@ -12,7 +12,10 @@ mod statement;
 
 pub use details::NamedLease;
 pub use overrides::{StatusOverride, WeightOverride};
-pub use page::{AgentNotice, HEADER_PAGE, LedgerHeader, LedgerPage, Maintenance, PAGES_MAX, SyncState};
+pub use page::{
+    AgentNotice, GUESTS_MAX, HEADER_PAGE, LedgerHeader, LedgerPage, MachineOrder, Maintenance, PAGES_MAX,
+    REPEATED_ORDERS_MAX, SyncState,
+};
 pub(crate) use rank::RANK_TIME_MAX_US;
 pub use rank::Rank;
 pub use seen::VersionVector;

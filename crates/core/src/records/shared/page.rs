@@ -13,6 +13,12 @@ pub const HEADER_PAGE: u16 = 0;
 /// The most pages of one agent. They fit into its records beside its instances, and hold all statements at the limits.
 pub const PAGES_MAX: u16 = 900;
 
+/// The most guests that the maintenance of one machine covers.
+pub const GUESTS_MAX: usize = 128;
+
+/// The most orders of absent agents that one agent repeats. With all their guests, they fit into its first page.
+pub const REPEATED_ORDERS_MAX: usize = 16;
+
 /// The content of one record.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct LedgerPage {
@@ -39,6 +45,26 @@ pub struct AgentNotice {
     pub maintenance: Option<Maintenance>,
     /// Changes whenever an operator ends the maintenance of the machine. That also ends one of an agent that is gone.
     pub ends: u8,
+    /// During that maintenance, the addresses of the members behind the machine's own bridges. On the wire it is a
+    /// field of the page, so that earlier releases skip it.
+    #[serde(skip)]
+    pub guests: Vec<IpAddr>,
+    /// The orders that it has heard from agents which are absent now. On the wire, they too are fields of the page.
+    #[serde(skip)]
+    pub repeated: Vec<MachineOrder>,
+}
+
+/// An agent's order to the programs of its machine to go into maintenance.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct MachineOrder {
+    /// The name of the agent.
+    pub agent: Arc<str>,
+    /// The address that it advertises.
+    pub machine: IpAddr,
+    /// See [`AgentNotice::guests`].
+    pub guests: Vec<IpAddr>,
+    /// The maintenance.
+    pub maintenance: Maintenance,
 }
 
 /// A maintenance, by the wall clock of one member.

@@ -94,11 +94,11 @@ fn offered(reader: &ViewReader) -> SortedSet<String> {
 #[test]
 fn what_others_offered_is_there_again_and_says_that_it_is_stale() {
     let mut saving = Saving::ready();
-    assert!(saving.dir.saved_view(false, NOW).unwrap().is_none());
+    assert!(saving.dir.saved_view(false, &[], NOW).unwrap().is_none());
     let draining = instance("web", "draining").with_status(InstanceStatus::Draining);
     saving
         .save([member(1), up(1, instance("web", "own")), member(2), up(2, instance("web", "a")), up(2, draining)], NOW);
-    let saved = saving.dir.saved_view(false, NOW + 60).unwrap().expect("it was saved");
+    let saved = saving.dir.saved_view(false, &[], NOW + 60).unwrap().expect("it was saved");
     assert_eq!((saved.len(), saved.saved_at()), (1, NOW));
     assert!(matches!(saved.reader().lookup("web"), Err(LookupError::NoHealthy { .. })));
     let web = saved.reader().last_known("web").unwrap();
@@ -145,7 +145,7 @@ fn a_damaged_line_costs_no_other_and_is_mended() {
         saving.save([member(3), up(3, instance("web", "b"))], NOW + 10);
         fs::write(saving.file(), fs::read_to_string(saving.file()).unwrap().replace(whole, damaged)).unwrap();
         for _start in 0..2 {
-            let saved = saving.dir.saved_view(false, NOW).unwrap().expect("one line is whole");
+            let saved = saving.dir.saved_view(false, &[], NOW).unwrap().expect("one line is whole");
             assert_eq!((saved.len(), saving.dir.lost()), (if whole == "\"m2\"" { 1 } else { 201 }, 1));
         }
     }
@@ -188,7 +188,7 @@ fn a_kill_at_any_byte_of_a_save_leaves_the_view_before_it() {
     assert!(after > before && bytes.starts_with(b"{\"checksum\""));
     for end in (before..after).rev().step_by(7) {
         fs::write(saving.file(), &bytes[..end as usize]).unwrap();
-        let saved = saving.dir.saved_view(false, NOW).unwrap().unwrap();
+        let saved = saving.dir.saved_view(false, &[], NOW).unwrap().unwrap();
         assert_eq!((offered(&saved.reader()) == old, saved.saved_at(), saving.dir.lost()), (true, NOW, 0), "{end}");
     }
     // The file is not as the saver has left it, so nothing is appended behind the rest of a line.
