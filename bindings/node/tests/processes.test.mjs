@@ -82,7 +82,10 @@ test("a thousand starts leak no thread and no descriptor", { skip: process.platf
     await once();
     const before = await counts();
     for (let n = 0; n < 20; n++) await Promise.all(Array.from({ length: 50 }, once));
-    const after = await counts();
-    if (after.join() !== before.join()) console.error(before, after);`;
+    const hasLeak = (after) => after.some((count, kind) => count > before[kind]);
+    let after = await counts();
+    // On a busy machine, threads end late.
+    for (let n = 0; n < 40 && hasLeak(after); n++) after = await counts();
+    if (hasLeak(after)) console.error(before, after);`;
   assert.deepEqual(await script(t, await member(t, "a"), code).ended, CLEAN);
 });

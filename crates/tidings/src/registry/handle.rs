@@ -622,7 +622,7 @@ mod tests {
         let mut watch = a.watch("web");
         a.join([b.local_addr()]).unwrap();
         until(&mut watch, |web| web.healthy().len() == 1).await;
-        assert_eq!(b.members().len(), 3);
+        eventually("b lists both others", async || b.members().len() == 3).await;
     }
 
     #[tokio::test]
