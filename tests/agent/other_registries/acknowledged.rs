@@ -168,7 +168,9 @@ async fn a_starting_agent_does_not_deny_its_instances() {
 #[tokio::test]
 async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_disk_only() {
     let [of_a, of_b] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let a = agent_in(of_a.path(), "a", &[]).await;
+    let b = agent_in(of_b.path(), "b", &[]).await;
+    let a = agent_in(of_a.path(), "a", &[&b.registry]).await;
+    b.shut_down().await;
     a.put("web/lasting", "h:1", 0).await.unwrap();
     a.put("web/leased", "h:1", a.grant(60).await).await.unwrap();
     a.shut_down().await;

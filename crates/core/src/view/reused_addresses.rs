@@ -14,7 +14,7 @@ type InstancesByAddress = Option<SortedMap<Endpoint, Vec<PackedInstance>>>;
 
 #[derive(Default, Debug)]
 pub(super) struct ReusedAddresses {
-    /// The members that are not reachable, by their machines.
+    /// The silent members, by their machines.
     silent: SortedMap<IpAddr, SortedMap<NodeId, InstancesByAddress>>,
     /// The machines on which a member has fallen silent or become reachable since the last comparison.
     unchecked: SortedSet<IpAddr>,
@@ -100,8 +100,9 @@ impl ReusedAddresses {
     }
 }
 
+/// A suspicion alone takes no address from a member.
 fn is_silent(member: &Member) -> bool {
-    member.state != MemberState::Reachable
+    !matches!(member.state, MemberState::Reachable | MemberState::Suspect)
 }
 
 fn machine_of(member: &Member) -> IpAddr {

@@ -102,7 +102,9 @@ const SITUATIONS: &[Situation] = &[
 
 impl Situation {
     fn instance(&self, id: &str, port: u16) -> Instance {
-        let address = SocketAddr::from(([10, 0, 0, 1], port));
+        // A kept instance would yield its address to the instance of another situation.
+        let host = SITUATIONS.iter().position(|one| one.name == self.name).unwrap() as u8 + 1;
+        let address = SocketAddr::from(([10, 0, 0, host], port));
         let key = format!("{}/{id}", self.name);
         if !self.has_keys {
             return Instance::new(self.name, address).unwrap().with_id(key.as_str());

@@ -16,8 +16,8 @@ use tidings_core::view::scope::LookupScope;
 use super::interfaces::Interfaces;
 use crate::support::process::{outcome, output, tidings_at, without_settings};
 
-/// All instances in these tests are at this host.
-const HOST: &str = "10.0.0.1:";
+/// All instances in these tests are in this network.
+const NETWORK: &str = "10.0.0.";
 
 /// Gives the view on its input to the scripts of the web page, and prints what the page says of each instance.
 const ASK_THE_PAGE: &str = "
@@ -88,7 +88,8 @@ pub(super) fn command(interfaces: &Interfaces, arguments: &[&str]) -> String {
 fn ports(screen: &str, service: &str, is_meant: impl Fn(&str) -> bool) -> BTreeSet<u16> {
     let port = |row: &str| {
         let row: String = row.split_whitespace().collect();
-        let (before, rest) = row.rsplit_once(HOST)?;
+        let (before, rest) = row.rsplit_once(NETWORK)?;
+        let (_, rest) = rest.split_once(':')?;
         let (port, rest) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
         let id = before.strip_prefix(&format!("{service}{service}/")).or(before.strip_prefix(&format!("{service}/")));
         (id.is_some() && is_meant(rest)).then(|| port.parse().ok())?
