@@ -48,7 +48,7 @@ class Owner:
 
     def register(self) -> str:
         serial = next(self.serials)
-        self.agent.tell(f"register name=service-{serial % SERVICES},id=i{serial},addr=127.1.0.1:8080,meta.n={serial}\n")
+        self.agent.tell(f"register name=service-{serial % SERVICES},id=i{serial},addr=10.1.0.1:8080,meta.n={serial}\n")
         return f"i{serial}"
 
     def change(self, chance: random.Random) -> None:

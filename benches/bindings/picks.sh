@@ -16,7 +16,7 @@ du -h "$wheel" "$tarball"
 
 export HTTP_PORT=18500 TIDINGS_CLUSTER=picks
 "$tidings" node --name agent --bind 127.0.0.1:17900 --http "127.0.0.1:$HTTP_PORT" \
-    --service=name=web,addr=127.0.0.1:{1,2,3} >/dev/null &
+    --default-check=false --service=name=web,addr=127.0.0.1:{1,2,3} >/dev/null &
 agent=$!
 export TIDINGS_JOIN=127.0.0.1:17900
 python/bin/python "$here/picks.py"

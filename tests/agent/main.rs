@@ -11,6 +11,7 @@ mod cli;
 mod client;
 mod config_file;
 mod connected;
+mod default_check;
 mod dns;
 mod hanging;
 mod history;

@@ -42,6 +42,10 @@ pub fn node(name: &str, more: &[&str]) -> Command {
     if !more.contains(&"--bind") && !more.contains(&"--config") {
         command.args(["--bind", ANY_PORT]);
     }
+    // Most instances of the tests are placeholders.
+    if !more.contains(&"--default-check") {
+        command.args(["--default-check", "false"]);
+    }
     command.args(more);
     command
 }

@@ -39,7 +39,8 @@ impl ServiceDefinition {
         Self { instance, checks, origin, external: None, warning_weight: None, has_default_check: false, reports }
     }
 
-    pub(crate) fn wants_default_check(&self) -> bool {
+    /// Whether it asks for the default check, and has no other.
+    pub fn wants_default_check(&self) -> bool {
         self.has_default_check && self.checks.is_empty()
     }
 

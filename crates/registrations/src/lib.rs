@@ -27,8 +27,8 @@ pub mod saved;
 
 pub use agent::{
     AgentSetup, AgentWrites, CHECKS_MAX, DEFAULT_CHECK_EVERY, InstanceDrain, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX,
-    MAPPING_GROUP, MaintenanceReach, NumberedCheck, PortState, RemovalReach, RenewedSession, STANDS_IN_BELOW,
-    SaveBatch, SavedFiles, WatchedPort, WriteCounts, WriteTicket, check_definitions, removal_of,
+    LocalPorts, MAPPING_GROUP, MaintenanceReach, NumberedCheck, PortState, RemovalReach, RenewedSession,
+    STANDS_IN_BELOW, SaveBatch, SavedFiles, WatchedPort, WriteCounts, WriteTicket, check_definitions, removal_of,
 };
 pub use check_state::LocalCheck;
 pub use definition::{ExistingInstance, Origin, ServiceDefinition};

@@ -122,6 +122,9 @@ def run_ahead() -> None:
         print("not allowed to run ahead: other work on this machine can pause the members too", file=sys.stderr)
 
 
+DEFAULT_CHECK = {"TIDINGS_DEFAULT_CHECK": None}
+
+
 def node_command(program: str | Path, name: str, *options: str) -> list[str]:
     return [str(program), "node", "--name", name, *options]
 
@@ -129,6 +132,7 @@ def node_command(program: str | Path, name: str, *options: str) -> list[str]:
 class Agent(Process):
     """`tidings node`, by default at GOSSIP_PORT and HTTP_PORT of loopback. With `port=None`, it has no HTTP server.
 
+    Most of the tests' instances are placeholders, so it has no default check unless `env` has DEFAULT_CHECK.
     With `is_observed`, `events` returns what it has printed, and `tell` gives it commands.
     """
 
@@ -153,7 +157,7 @@ class Agent(Process):
         ports = {"TIDINGS_BIND": f"{host}:{GOSSIP_PORT}", "TIDINGS_HTTP": f"{host}:{port}" if port else None}
         observed = ["--output", "jsonl", "--control", "stdin"] if is_observed else []
         command = node_command(program, name, *observed, *options)
-        super().__init__(command, log, ports | dict(env or {}), cwd, self._output, is_observed)
+        super().__init__(command, log, ports | {"TIDINGS_DEFAULT_CHECK": "false"} | dict(env or {}), cwd, self._output, is_observed)
 
     def wait_until_ready(self) -> None:
         self.wait_until(f"the agent of {self.log_file.name} is ready", lambda: self.ask("/readyz").status == 200)

@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import pytest
-from harness.agents import GOSSIP_PORT, HTTP_PORT
+from harness.agents import DEFAULT_CHECK, GOSSIP_PORT, HTTP_PORT
 from harness.hosts import shell
 from harness.waiting import until
 
@@ -17,10 +17,11 @@ pytestmark = pytest.mark.step("acknowledged")
 SEED = f"127.0.0.1:{GOSSIP_PORT}"
 
 
-def start(machine, number=0, *options, home=None):
+def start(machine, number=0, *options, home=None, has_default_check=False):
     """An agent without --data-dir, as a user starts it."""
     env = {"TIDINGS_BIND": f"127.0.0.1:{GOSSIP_PORT + number}", "XDG_STATE_HOME": ""}
     env["HOME"] = str(home or machine.folder)
+    env |= DEFAULT_CHECK if has_default_check else {}
     words = ["--cluster", "dev", *(["--join", SEED] if number else []), *options]
     agent = machine.launch(f"agent-{number}", *words, env=env, port=HTTP_PORT + number)
     agent.wait_until_ready()
@@ -187,21 +188,22 @@ def test_a_stop_waits_for_callers_that_poll_and_a_restart_does_not(machine):
     assert called(caller, "web") == ["web"]
 
 
-def test_an_instance_without_a_check_gets_no_calls_once_its_port_has_closed(machine):
+def test_an_instance_without_a_check_gets_no_calls_while_its_port_is_closed(machine):
     files = ["--service", "name=web,id=file,addr=:9000", "--service", "name=web,id=never,addr=:9001"]
-    agent = start(machine, 0, *files)
+    agent = start(machine, 0, *files, has_default_check=True)
     agent.register("web", "v2", port=9000)
     agent.register("web", "unchecked", port=9000, default_check=False)
     assert command(machine, "register name=web,id=none,addr=:9000 --check none")[0] == 0
-    always = ["never", "none", "unchecked"]
+    always = ["none", "unchecked"]
+    assert called(agent, "web") == always
     with socket.create_server(("127.0.0.1", 9000)):
         until("both have the check", lambda: len(agent.call("/v1/agent/checks")) == 2)
     until("both are out", lambda: called(agent, "web") == always)
     agent.stop(signal.SIGUSR2)
-    agent = start(machine, 0, *files)
+    agent = start(machine, 0, *files, has_default_check=True)
     assert called(agent, "web") == always
     with socket.create_server(("127.0.0.1", 9000)) as server:
-        until("both are back", lambda: len(called(agent, "web")) == 5)
+        until("both are back", lambda: len(called(agent, "web")) == 4)
         for _ in range(10):
             if select.select([server], [], [], 0)[0]:
                 server.accept()[0].close()
@@ -209,7 +211,7 @@ def test_an_instance_without_a_check_gets_no_calls_once_its_port_has_closed(mach
 
 
 def test_a_server_that_accepts_nothing_is_out_while_another_serves(machine):
-    agent = start(machine)
+    agent = start(machine, has_default_check=True)
     agent.register("web", "other", host="10.0.0.9")
     with socket.create_server(("127.0.0.1", 9000)), socket.create_connection(("127.0.0.1", 9000)):
         agent.register("web", "hung", port=9000)

@@ -147,7 +147,7 @@ def test_a_program_follows_its_agent_to_the_address_at_which_that_is_joined(netw
     owner, caller = LanHost(network, 1).configure(PUBLIC, PRIVATE), LanHost(network, 2).configure(PUBLIC)
     assert start(owner, "agent").advertised() == "10.0.0.1"
     words = ["node", "--name", "program", "--cluster", "shop", "--bind", "0.0.0.0:0", "--join", "127.0.0.1", *WEB]
-    owner.launch("program", network.binary, *words, env={"TIDINGS_KEY": network.key})
+    owner.launch("program", network.binary, *words, "--default-check=false", env={"TIDINGS_KEY": network.key})
     wait_for_web(owner, "10.0.0.1")
     call_web(start(caller, "caller", "--join", "198.51.100.1"), owner, "198.51.100.1")
 

@@ -4,6 +4,7 @@ import select
 import socket
 
 import pytest
+from harness.agents import DEFAULT_CHECK
 from harness.hosts import Host, inside
 from harness.waiting import until
 
@@ -18,7 +19,7 @@ def test_a_listener_for_ipv6_counts_for_ipv4_only_if_it_takes_that(network):
         only = socket.create_server(("::", 8080), family=socket.AF_INET6)
         both = socket.create_server(("::", 8081), family=socket.AF_INET6, dualstack_ipv6=True)
     with only, both:
-        a.start("a", "--service", "only:8080", "--service", "both:8081").wait_until_ready()
+        a.start("a", "--service", "only:8080", "--service", "both:8081", env=DEFAULT_CHECK).wait_until_ready()
         until("only one gets calls", lambda: [a.passing("only"), a.passing("both")] == [[], [A]])
         a.agent.wait_for_line(f"listens only on [::]:8080 without IPv4, so callers are refused; let it listen on {A}")
         assert "without IPv4" in a.cli("explain", "only")
@@ -31,7 +32,7 @@ def test_the_default_check_gives_a_forwarded_port_no_connections(network):
     chain = "type nat hook output priority -100; tcp dport 3306 redirect to 13306;"
     a.shell(f"nft 'table ip forwarded {{ chain output {{ {chain} }}; }}'")
     with inside(a.namespace), socket.create_server(("0.0.0.0", 13306)) as server:
-        a.start("a", "--service", "db:3306").wait_until_ready()
+        a.start("a", "--service", "db:3306", env=DEFAULT_CHECK).wait_until_ready()
         until("the port is found", lambda: "the port accepts connections" in a.http("/v1/agent/checks"))
         assert not select.select([server], [], [], 3)[0]
     until("its end is found", lambda: a.passing("db") == [])

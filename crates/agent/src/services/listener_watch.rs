@@ -9,6 +9,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::LocalServices;
+use super::local_ports::{ListenersByPort, PAUSE_PER_WORK};
 use super::port_watch::{PortWatch, try_ports};
 use super::running::LocalServicesInner;
 use crate::listeners::{self, Listener, LocalAddress};
@@ -18,9 +19,6 @@ use tidings_registrations::{DEFAULT_CHECK_EVERY, SERVICES_LOG};
 
 /// How often the listeners are read while no registration and no level of a check changes.
 const READ_EVERY: Duration = Duration::from_secs(5);
-
-/// With many instances, the pause is this many times as long as the work, up to [`READ_EVERY`].
-const PAUSE_PER_WORK: u32 = 40;
 
 /// About the time that a refused connection costs.
 const CONNECT_COST: Duration = Duration::from_micros(100);
@@ -46,43 +44,24 @@ async fn watch(services: Weak<LocalServicesInner>) {
         changes.mark_unchanged();
         let began = Instant::now();
         let (has_instances, ports) = shared.with(|writes| (writes.ids().next().is_some(), writes.watched_ports()));
-        let tcp = if has_instances { ListenersByPort::read().await } else { ListenersByPort::default() };
         let has_default_checks = !ports.is_empty();
-        let silent = if has_default_checks { default_checks.compare(&shared, ports, &tcp) } else { Vec::new() };
-        let work = began.elapsed() + CONNECT_COST * silent.len() as u32;
-        try_ports(&shared, silent).await;
-        let is_in_doubt = refusing.update(&shared, &tcp).await;
-        shared.with(|writes| writes.set_refusing_addresses(refusing.0.clone()));
-        drop((shared, tcp));
+        let (mut work, mut is_in_doubt) = (Duration::ZERO, false);
+        if has_instances || !refusing.0.is_empty() {
+            let reader = Arc::clone(&shared);
+            let Ok(listeners) = tokio::task::spawn_blocking(move || reader.read_listeners()).await else { return };
+            let silent = default_checks.compare(&shared, ports, &listeners);
+            work = began.elapsed() + CONNECT_COST * silent.len() as u32;
+            try_ports(&shared, silent).await;
+            is_in_doubt = refusing.update(&shared, &listeners.tcp).await;
+            shared.with(|writes| writes.set_refusing_addresses(refusing.0.clone()));
+        }
+        drop(shared);
         let least = (work * PAUSE_PER_WORK).clamp(READ_AGAIN_AFTER_MIN, READ_EVERY);
         sleep(least).await;
         let pause = if is_in_doubt || has_default_checks { DEFAULT_CHECK_EVERY } else { READ_EVERY };
         if let Ok(Err(_)) = timeout(pause.saturating_sub(least), changes.changed()).await {
             return;
         }
-    }
-}
-
-/// The TCP listeners of this machine, in the order of their ports.
-#[derive(Default)]
-pub(super) struct ListenersByPort(Vec<Listener>);
-
-impl ListenersByPort {
-    async fn read() -> Self {
-        let mut all = tokio::task::spawn_blocking(listeners::tcp).await.unwrap_or_default();
-        all.sort_unstable_by_key(|one| one.addr.port());
-        Self(all)
-    }
-
-    pub(super) fn at(&self, port: u16) -> &[Listener] {
-        let from = &self.0[self.0.partition_point(|one| one.addr.port() < port)..];
-        &from[..from.iter().take_while(|one| one.addr.port() == port).count()]
-    }
-
-    /// The ports that have only restricted listeners.
-    fn restricted_ports(&self) -> impl Iterator<Item = u16> {
-        let by_port = self.0.chunk_by(|one, next| one.addr.port() == next.addr.port());
-        by_port.filter(|at_port| at_port.iter().all(Listener::is_restricted)).map(|at_port| at_port[0].addr.port())
     }
 }
 

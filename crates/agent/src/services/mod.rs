@@ -16,6 +16,7 @@ mod first_results;
 mod guest_watch;
 mod listener_watch;
 mod local_instance;
+mod local_ports;
 mod machine_maintenance;
 mod maintenance;
 #[doc(hidden)]
@@ -74,6 +75,18 @@ pub const PROGRAM_KILLED_TAG: &str = "tidings-killed";
 #[doc(hidden)]
 pub const NOT_DRAINED_TAG: &str = "tidings-not-drained";
 
+/// What becomes of the instances that ask for the default check.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum DefaultCheck {
+    /// They get it. The caller must [watch the listeners](LocalServices::watch_listeners).
+    On,
+    /// They do not get it, and lose a saved one.
+    Off,
+    /// They keep what is saved, and nothing looks at their ports.
+    NotRun,
+}
+
 /// The services registered at this agent. Clones are handles to the same registrations.
 ///
 /// Keeps the member running. When the last handle is dropped, every instance is withdrawn.
@@ -92,10 +105,25 @@ impl LocalServices {
     /// The file of saved services cannot be read, or has a newer format. Damaged entries and refused instances are
     /// logged; the others are registered.
     pub async fn start(registry: Registry, data_dir: Option<PathBuf>) -> Result<Self, LocalServiceError> {
+        Self::start_with(registry, data_dir, DefaultCheck::NotRun).await
+    }
+
+    /// Like [`start`](Self::start), with a choice for the instances that have no check.
+    #[doc(hidden)]
+    pub async fn start_with(
+        registry: Registry,
+        data_dir: Option<PathBuf>,
+        default_check: DefaultCheck,
+    ) -> Result<Self, LocalServiceError> {
         if let Some(shared) = LocalServicesInner::of(&registry) {
             return Ok(Self { shared });
         }
-        let services = Self { shared: LocalServicesInner::start(registry, data_dir).await? };
+        let before_restore = |shared: &LocalServicesInner| match default_check {
+            DefaultCheck::On => drop(shared.read_listeners()),
+            DefaultCheck::Off => shared.with(AgentWrites::turn_off_default_checks),
+            DefaultCheck::NotRun => {}
+        };
+        let services = Self { shared: LocalServicesInner::start(registry, data_dir, before_restore).await? };
         services.serve_other_members();
         Ok(services)
     }
@@ -146,6 +174,7 @@ impl LocalServices {
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
         let rights = &self.shared.rights();
         let service = Arc::clone(&definition.instance.service);
+        self.shared.read_listeners_for(std::slice::from_ref(&definition));
         let begun = check_ids_of_checks(&definition.checks)
             .and_then(|()| self.shared.begin(|writes| writes.register(definition, existing, rights)));
         self.note_registration(&service, begun.is_ok());
@@ -163,6 +192,7 @@ impl LocalServices {
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
         let rights = &self.shared.rights();
         let stated: Vec<_> = definitions.iter().map(|one| Arc::clone(&one.instance.service)).collect();
+        self.shared.read_listeners_for(&definitions);
         let checked = definitions.iter().enumerate().try_for_each(|(index, definition)| {
             check_ids_of_checks(&definition.checks).map_err(|error| BatchError { index: Some(index), error })
         });

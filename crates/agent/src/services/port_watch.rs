@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -11,13 +11,11 @@ use futures_util::{StreamExt as _, stream};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::listener_watch::ListenersByPort;
+use super::local_ports::MachineListeners;
 use super::running::LocalServicesInner;
 use crate::checks::{self, Check, CheckOutcome, KnownListeners};
 use crate::connector::tcp;
-use tidings::internal::machine::{self, host_name};
 use tidings_core::own::CHANGES_PER_TURN;
-use tidings_core::records::{Endpoint, Host};
 use tidings_registrations::{PortState, WatchedPort};
 
 /// How many ports are tried in one round that were closed before. A rule of the firewall can open one without a
@@ -57,9 +55,9 @@ impl PortWatch {
         &mut self,
         shared: &Arc<LocalServicesInner>,
         ports: Vec<WatchedPort>,
-        listeners: &ListenersByPort,
+        listeners: &MachineListeners,
     ) -> Vec<SilentPort> {
-        let machine = MachineAddresses::of(shared);
+        let MachineListeners { machine, tcp, .. } = listeners;
         let queued_before = std::mem::take(&mut self.queued);
         let (mut open, mut doubtful, mut closed) = (Vec::new(), Vec::new(), Vec::new());
         let mut stalling = BTreeMap::<_, Vec<_>>::new();
@@ -67,10 +65,7 @@ impl PortWatch {
             let mut addresses = machine.addresses(&port.address);
             // An address that has left this machine is still tried, because it may have moved to another.
             addresses.retain(|addr| port.state != PortState::Unseen || machine.has(addr.ip()));
-            let reached = |addr: &SocketAddr| {
-                let covering = listeners.at(addr.port()).iter().filter(|one| one.covers(*addr));
-                Some((*addr, covering.map(|one| one.queue_len).max()?))
-            };
+            let reached = |addr: &SocketAddr| Some((*addr, tcp.covering(*addr).map(|one| one.queue_len).max()?));
             match (addresses.iter().filter(|addr| machine.has(addr.ip())).find_map(reached), port.state) {
                 (Some((_, 0)), PortState::Open) => {}
                 (Some((_, 0)), _) | (Some(_), PortState::Unseen | PortState::Closed) => open.push(port),
@@ -131,34 +126,5 @@ pub(super) async fn try_ports(shared: &LocalServicesInner, ports: Vec<SilentPort
 fn report(shared: &LocalServicesInner, ports: &[WatchedPort], outcome: &CheckOutcome) {
     for turn in ports.chunks(CHANGES_PER_TURN) {
         shared.with(|writes| turn.iter().for_each(|port| writes.note_port(port, outcome.clone())));
-    }
-}
-
-struct MachineAddresses {
-    advertised: IpAddr,
-    all: Vec<IpAddr>,
-    name: String,
-}
-
-impl MachineAddresses {
-    fn of(shared: &LocalServicesInner) -> Self {
-        Self { advertised: shared.registry.peer().addr.ip().to_canonical(), all: machine::ips(), name: host_name() }
-    }
-
-    fn has(&self, ip: IpAddr) -> bool {
-        ip.is_loopback() || self.all.contains(&ip)
-    }
-
-    /// Where the callers of an instance arrive; nowhere for the name of another machine.
-    fn addresses(&self, stated: &Endpoint) -> Vec<SocketAddr> {
-        let ips = match &stated.host {
-            _ if stated.port == 0 => Vec::new(),
-            host if host.is_wildcard() => vec![self.advertised],
-            Host::Ip(ip) => vec![ip.to_canonical()],
-            host if host.is_loopback() => vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()],
-            Host::Name(name) if name.eq_ignore_ascii_case(&self.name) => vec![self.advertised],
-            Host::Name(_) => Vec::new(),
-        };
-        ips.into_iter().map(|ip| SocketAddr::new(ip, stated.port)).collect()
     }
 }

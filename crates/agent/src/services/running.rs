@@ -12,6 +12,7 @@ use tokio::sync::{Notify, oneshot, watch};
 use super::LocalServiceError;
 use super::check_tasks::CheckTasks;
 use super::local_instance::failed_checks;
+use super::local_ports::ListenerReader;
 use super::saver::{ServicesSaver, keep_saving};
 use crate::catalog::index_updater::LocalChanges;
 use crate::formats::consul_original::ConsulOriginal;
@@ -37,6 +38,7 @@ pub(super) struct LocalServicesInner {
     pub(super) saver: Option<ServicesSaver>,
     /// The runtime on which checks, saves and drains run.
     pub(super) runtime: Handle,
+    pub(super) listeners: ListenerReader,
     /// Keeps other writes away while a caller's function changes an instance. The member need not wait for that.
     turn: Mutex<()>,
 }
@@ -76,14 +78,20 @@ impl LocalServicesInner {
     }
 
     /// See [`LocalServices::start`](super::LocalServices::start).
-    pub(super) async fn start(registry: Registry, data_dir: Option<PathBuf>) -> Result<Arc<Self>, LocalServiceError> {
+    pub(super) async fn start(
+        registry: Registry,
+        data_dir: Option<PathBuf>,
+        before_restore: impl FnOnce(&Self),
+    ) -> Result<Arc<Self>, LocalServiceError> {
         let (saver, saved) = match data_dir {
             Some(dir) => Some(ServicesSaver::open(dir).await?).unzip(),
             None => (None, None),
         };
         let (signals, runtime) = (Arc::default(), Handle::current());
-        let shared = Arc::new(Self { registry, signals, saver, runtime, turn: Mutex::default() });
+        let listeners = ListenerReader::default();
+        let shared = Arc::new(Self { registry, signals, saver, runtime, listeners, turn: Mutex::default() });
         shared.registry.seam().extend_writes(|member| RunningWrites::new(&shared, member, saved));
+        before_restore(&shared);
         let weak = Arc::downgrade(&shared);
         shared
             .registry
@@ -182,10 +190,10 @@ impl LocalServicesInner {
         let (checks, refusal) = self.with(|writes| {
             let is_stand_in = writes.registered(&id).is_some_and(|(own, _)| own.health.is_stand_in);
             let checks = [writes.checks_of(Some(&id)), if is_stand_in { Vec::new() } else { writes.checks_of(None) }];
-            (checks, writes.refusal_at(&id).cloned())
+            (checks, writes.refusal_at(&id))
         });
         let mut story = failed_checks(checks.into_iter().flatten(), unix_ms());
-        story.steps.extend(refusal.map(|why| StoryStep { ago_ms: 0, what: why.to_string() }));
+        story.steps.extend(refusal.map(|what| StoryStep { ago_ms: 0, what }));
         story
     }
 }

@@ -7,7 +7,7 @@ use tidings::internal::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_agent_runtime::dns::DnsServer;
 use tidings_agent_runtime::fallback::Fallback;
-use tidings_agent_runtime::services::{ExistingInstance, LocalServices};
+use tidings_agent_runtime::services::{DefaultCheck, ExistingInstance, LocalServices};
 use tidings_agent_runtime::sources::Sources;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::scope::LookupScope;
@@ -33,7 +33,11 @@ pub(crate) struct Agent {
 
 impl Agent {
     /// Starts the member and registers the instances that are saved in its data directory.
-    pub(crate) async fn start(args: &NodeArgs, plan: MemberPlan) -> Result<Self, CliFailure> {
+    pub(crate) async fn start(
+        args: &NodeArgs,
+        plan: MemberPlan,
+        default_check: DefaultCheck,
+    ) -> Result<Self, CliFailure> {
         #[cfg(unix)]
         allow_descriptors();
         let MemberPlan { builder, promise } = plan;
@@ -45,7 +49,7 @@ impl Agent {
             // The saved instances are published before the HTTP server, which knows the exact rule, is open.
             registry.seam().operator_desk().require_tokens(TokenRule::Always);
         }
-        match LocalServices::start(registry.clone(), args.data_dir.clone()).await {
+        match LocalServices::start_with(registry.clone(), args.data_dir.clone(), default_check).await {
             Ok(services) => Ok(Self { fallback: Fallback::start(&registry, fixed), registry, services, promise }),
             Err(error) => {
                 leave_without_drain(&registry).await;

@@ -9,6 +9,7 @@ use tidings::internal::signals::Hangup;
 use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
 use tidings_agent_runtime::dns::{DnsCountersHandle, DnsServer};
 use tidings_agent_runtime::log::flush_log;
+use tidings_agent_runtime::services::DefaultCheck;
 use tidings_core::view::{Status, StopReason};
 use tidings_interfaces::server::HttpServer;
 use tokio::time::MissedTickBehavior;
@@ -74,10 +75,11 @@ async fn run_until_left(
     }
     let tokens = plans.http.as_ref().and_then(|plan| plan.tokens.clone());
     let settings = NodeSettings::new(args, settings.values, tokens)?;
+    let default_check = if args.default_check { DefaultCheck::On } else { DefaultCheck::Off };
     // `agent` must outlive the loop. If it were dropped before the member leaves, the member would first gossip that
     // each of its instances is deregistered.
     let agent = tokio::select! {
-        agent = Agent::start(args, member) => agent?,
+        agent = Agent::start(args, member, default_check) => agent?,
         never = extend_start() => match never {},
         // A restart waits until the start is complete. The others may keep instances that are yet to be registered.
         _ = signals.stop.next() => return Ok(()),

@@ -150,6 +150,13 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "TIDINGS_SERVICE_DIR", value_name = "DIR", help_heading = "Services")]
     service_dir: Option<PathBuf>,
 
+    /// Whether an instance without a check gets no calls while its port on this machine is closed
+    ///
+    /// With false, each is treated as with check=none, as placeholders and forwarded UDP ports need.
+    #[arg(long, env = "TIDINGS_DEFAULT_CHECK", value_name = "BOOL", default_value_t = true)]
+    #[arg(action = clap::ArgAction::Set, help_heading = "Services")]
+    pub(crate) default_check: bool,
+
     /// The directory for the state that survives a restart: the member's id, known members and registered instances
     ///
     /// By default an agent has one for its cluster and its name in $XDG_STATE_HOME/tidings, which is usually

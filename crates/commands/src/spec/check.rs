@@ -27,7 +27,7 @@ Targets:
   'exec:COMMAND'          code 0 passes, 1 warns, others are critical
   none                    no check, not even the default one
 
-Without a check, an instance on the agent's machine is critical while its TCP port is closed, once that was open.
+Without a check, an instance on the agent's machine gets no calls while its port is closed.
 
 Keys:
   interval=10s  timeout=5s  initial=critical

@@ -56,8 +56,8 @@ impl OwnerKind {
 /// What the checks of an instance, or those of its member, have found.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct InstanceHealth {
-    /// The worst result: passing, warning or critical. `None` without a check. A lease does not count here, because it
-    /// says that the program runs, and not that it is ready.
+    /// The worst result: passing, warning or critical, or starting while a port has never been open. `None` without a
+    /// check. A lease does not count here, because it says that the program runs, and not that it is ready.
     pub checks: Option<InstanceStatus>,
     /// The lease.
     pub lease: LeaseState,
@@ -170,7 +170,8 @@ impl OwnInstance {
 
     /// Whether there was a moment at which it had checks, and none was critical. That ends the status `starting`.
     pub(super) fn has_started(&self, member: &InstanceHealth) -> bool {
-        self.has_started || (self.health.checks.is_some() && !self.has_result(member, &InstanceStatus::Critical))
+        let has_passed = self.health.checks.as_ref().is_some_and(InstanceStatus::is_serving);
+        self.has_started || (has_passed && !self.has_result(member, &InstanceStatus::Critical))
     }
 
     /// Whether the maintenance and the checks of the member count for it.

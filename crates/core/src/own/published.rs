@@ -114,7 +114,9 @@ fn status(own: &OwnInstance, member: &MemberCondition) -> InstanceStatus {
         return stated.clone();
     }
     let applies = |result: &InstanceStatus| stated == result || own.has_result(&member.health, result);
-    [InstanceStatus::Critical, InstanceStatus::Warning].into_iter().find(applies).unwrap_or_default()
+    let worst = [InstanceStatus::Critical, InstanceStatus::Warning].into_iter().find(applies).unwrap_or_default();
+    let awaits_port = own.health.checks == Some(InstanceStatus::Starting);
+    if awaits_port && worst.is_serving() { InstanceStatus::Starting } else { worst }
 }
 
 /// Tells readers what is the operator's, and not the owner's.

@@ -1,6 +1,7 @@
-//! The TCP check of an instance that has no other. It is added when the port first accepts a connection, so a service
-//! on UDP, or one that nothing serves, never gets it. From then on it is saved and restored like any other check.
+//! The TCP check of an instance that has no other. It is added when the port first accepts a connection, and is then
+//! saved and restored like any other check. Until then, the instance is starting while nothing listens at its port.
 
+use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,11 +9,46 @@ use super::AgentWrites;
 use crate::check_state::CheckState;
 use crate::checks::{Check, CheckOutcome, Level};
 use crate::definition::{Origin, ServiceDefinition};
-use crate::registered_instance::CheckStates;
-use tidings_core::records::{Endpoint, Instance, Key};
+use crate::registered_instance::{CheckStates, RegisteredInstance};
+use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key};
 
 /// How often the default check looks at a port.
 pub const DEFAULT_CHECK_EVERY: Duration = Duration::from_secs(1);
+
+/// What the agent knows of the listeners of its machine.
+pub trait LocalPorts: Debug + Send + Sync {
+    /// Whether this stated address is one of the machine, and has no listener for TCP or UDP.
+    fn is_closed(&self, stated: &Endpoint) -> bool;
+}
+
+#[derive(Default, Debug)]
+pub(super) struct DefaultChecks {
+    is_off: bool,
+    /// Without these, an instance passes until its port has been open.
+    ports: Option<Arc<dyn LocalPorts>>,
+}
+
+impl DefaultChecks {
+    /// Whether a saved check is run again.
+    pub(super) const fn restores(&self, check: &Check) -> bool {
+        !(self.is_off && check.is_default)
+    }
+
+    /// Whether the port of an instance is closed, and has never been open.
+    pub(super) fn awaits_port(&self, stated: &Instance, registration: &RegisteredInstance) -> bool {
+        self.applies_to(registration)
+            && default_check_of(&registration.checks).is_none()
+            && self.ports.as_ref().is_some_and(|ports| ports.is_closed(&stated.address))
+    }
+
+    const fn applies_to(&self, registration: &RegisteredInstance) -> bool {
+        registration.has_default_check && !self.is_off
+    }
+}
+
+fn default_check_of(checks: &CheckStates) -> Option<&CheckState> {
+    checks.values().find(|state| state.check.is_default)
+}
 
 /// An instance that has the default check, or gets it once its port is open.
 #[derive(Debug)]
@@ -45,19 +81,37 @@ fn default_check_id(instance: &Instance) -> Arc<str> {
 
 /// # The default check
 impl AgentWrites {
+    /// Gives no instance the default check. Call it before the saved ones are restored.
+    pub const fn turn_off_default_checks(&mut self) {
+        self.default_checks.is_off = true;
+    }
+
     /// The instances whose ports the agent must watch.
     pub fn watched_ports(&self) -> Vec<WatchedPort> {
-        let watched = self.table.instances().iter().filter(|(_, registration)| registration.has_default_check);
-        let port = |(id, checks): (&Key, &CheckStates)| {
-            let check = checks.values().find(|state| state.check.is_default);
+        let watched = self.table.instances().iter().filter(|(_, one)| self.default_checks.applies_to(one));
+        let port = |(id, registration): (&Key, &RegisteredInstance)| {
             let address = self.own.get(id)?.stated().address.clone();
-            Some(WatchedPort {
-                id: id.clone(),
-                address,
-                state: check.map_or(PortState::Unseen, CheckState::port_state),
+            let state = default_check_of(&registration.checks).map_or(PortState::Unseen, CheckState::port_state);
+            Some(WatchedPort { id: id.clone(), address, state })
+        };
+        watched.filter_map(port).collect()
+    }
+
+    /// Takes a new list of listeners, which decides for the instances whose port has never been open.
+    pub fn set_local_ports(&mut self, ports: Arc<dyn LocalPorts>) {
+        self.default_checks.ports = Some(ports);
+        let has_changed = |(id, registration): &(&Key, &RegisteredInstance)| {
+            let own = self.own.get(id).filter(|own| own.health.checks != Some(InstanceStatus::Critical));
+            own.is_some_and(|own| {
+                let was_awaiting = own.health.checks == Some(InstanceStatus::Starting);
+                was_awaiting != self.default_checks.awaits_port(own.stated(), registration)
             })
         };
-        watched.map(|(id, registration)| (id, &registration.checks)).filter_map(port).collect()
+        let changed: Vec<Key> = self.table.instances().iter().filter(has_changed).map(|(id, _)| id.clone()).collect();
+        for id in changed {
+            self.note_revision(Some(&id));
+            self.update_health(Some(&id));
+        }
     }
 
     /// Takes what was found at the address of an instance. A warning stands for a program that has stalled.
@@ -83,7 +137,8 @@ impl AgentWrites {
         definition: &ServiceDefinition,
         earlier: &CheckStates,
     ) -> Option<CheckState> {
-        let id = definition.wants_default_check().then(|| default_check_id(&definition.instance))?;
+        let is_wanted = definition.wants_default_check() && !self.default_checks.is_off;
+        let id = is_wanted.then(|| default_check_id(&definition.instance))?;
         let earlier = earlier.get(&id).cloned();
         let was_saved = definition.origin == Origin::Program && self.restoring.levels.contains_key(&id);
         if let Some(mut earlier) = earlier {

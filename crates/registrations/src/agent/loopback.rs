@@ -7,7 +7,7 @@ use super::AgentWrites;
 use super::registering::ReplicaCause;
 use crate::rights::WriteRights;
 use tidings_core::collect::CollectTree as _;
-use tidings_core::records::{Endpoint, Instance, Key};
+use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key};
 use tidings_core::view::CallerMachine;
 
 /// # Loopback
@@ -35,9 +35,18 @@ impl AgentWrites {
         }
     }
 
-    /// Why the address of an instance refuses connections; `None` unless its server listens only on loopback or IPv6.
-    pub fn refusal_at(&self, id: &Key) -> Option<&Arc<str>> {
-        self.refusing.get(&self.own.get(id)?.stated().address)
+    /// Why the address of an instance refuses connections, if no check says so.
+    pub fn refusal_at(&self, id: &Key) -> Option<String> {
+        let own = self.own.get(id)?;
+        let address = &own.stated().address;
+        if own.health.checks != Some(InstanceStatus::Starting) {
+            return self.refusing.get(address).map(ToString::to_string);
+        }
+        Some(format!(
+            "nothing listens at {} yet; for a placeholder or a forwarded UDP port, register it with check=none, or \
+             start the agent with --default-check false",
+            address.published_at(self.own.address())
+        ))
     }
 
     /// An instance on loopback belongs to the machine of its client, which need not be that of the agent.

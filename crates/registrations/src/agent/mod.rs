@@ -48,7 +48,7 @@ pub use answers::WriteTicket;
 pub use changing::MaintenanceReach;
 pub use checking::NumberedCheck;
 pub use counts::WriteCounts;
-pub use default_check::{DEFAULT_CHECK_EVERY, PortState, WatchedPort};
+pub use default_check::{DEFAULT_CHECK_EVERY, LocalPorts, PortState, WatchedPort};
 pub use draining::InstanceDrain;
 pub use registering::check_definitions;
 pub use restoring::SavedFiles;
@@ -111,6 +111,7 @@ pub struct AgentWrites {
     ledger: AgentLedger,
     table: InstanceTable,
     checking: checking::Checking,
+    default_checks: default_check::DefaultChecks,
     substitutes: substitutes::SubstituteWatch,
     restoring: restoring::Restoring,
     saving: saving::Saving,
@@ -154,6 +155,7 @@ impl AgentWrites {
             ledger: AgentLedger::start(member.ledger, statements),
             table: InstanceTable::default(),
             checking: checking::Checking::default(),
+            default_checks: default_check::DefaultChecks::default(),
             refusing: BTreeMap::new(),
             changed_statuses: BTreeMap::new(),
             substitutes: substitutes::SubstituteWatch::default(),
@@ -278,6 +280,10 @@ impl AgentWrites {
             InstanceHealth { warning_weight: registration.warning_weight, ..health_of(&registration.checks) };
         if self.refusing.contains_key(&own.stated().address) {
             health.checks = Some(InstanceStatus::Critical);
+        } else if health.checks != Some(InstanceStatus::Critical)
+            && self.default_checks.awaits_port(own.stated(), registration)
+        {
+            health.checks = Some(InstanceStatus::Starting);
         }
         health.marks.extend(registration.is_drained.then(|| (Instance::DRAINED, "true".into())));
         let describe = |warning| (self.setup.describe_weights)(own.stated(), own.weight(), warning);

@@ -156,7 +156,8 @@ impl AgentWrites {
     }
 
     fn restore_instance(&mut self, saved: SavedInstance) {
-        let SavedInstance { id, instance, wildcards, external, warning_weight, checks, has_statements, .. } = saved;
+        let SavedInstance { id, instance, wildcards, external, warning_weight, mut checks, has_statements, .. } = saved;
+        checks.retain(|saved| self.default_checks.restores(&saved.check));
         let mut changes =
             OperatorChanges { weight: saved.set_weight, maintenance: saved.maintenance, ..OperatorChanges::default() };
         changes.is_draining = saved.is_drained;

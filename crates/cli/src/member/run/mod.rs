@@ -20,7 +20,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 use tidings::registry::Registry;
 use tidings_agent_runtime::checks::Check;
-use tidings_agent_runtime::services::{Origin, ServiceDefinition};
+use tidings_agent_runtime::services::{DefaultCheck, Origin, ServiceDefinition};
 use tidings_core::records::Key;
 use tidings_core::view::{Status, StopReason};
 use tidings_interfaces::ProgramPort;
@@ -85,7 +85,9 @@ pub(crate) async fn run(
     let mut signals = ProgramSignals::install(args.stop_signal)
         .map_err(|error| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {error}")))?;
     let agent = tokio::select! {
-        agent = Agent::start(&args.node, member) => agent.map_err(|error| dev::explain_neighbour(error, neighbour))?,
+        agent = Agent::start(&args.node, member, DefaultCheck::NotRun) => {
+            agent.map_err(|error| dev::explain_neighbour(error, neighbour))?
+        }
         signal = signals.before_start() => return Ok(Exit::Child(128 + u8::try_from(signal.as_raw()).unwrap_or(0))),
     };
     drop(claim);
@@ -147,7 +149,8 @@ async fn register(
     let mut further_checks = Vec::new();
     for service in &mut args.node.service {
         // This check counts from the start, because the command is known to be starting.
-        let is_checked = std::mem::take(&mut service.has_default_check) || !service.checks.is_empty();
+        let has_default_check = std::mem::take(&mut service.has_default_check) && args.node.default_check;
+        let is_checked = has_default_check || !service.checks.is_empty();
         if !is_checked || args.no_check || service.instance.address.port == 0 {
             continue;
         }

@@ -75,6 +75,8 @@ final class Agent {
     private void launch(String command, String... more) throws IOException {
         var builder = tidings(command, "--name=a", "--cluster=spring", "--bind=127.0.0.1:0", "--http", address);
         builder.command().addAll(List.of(more));
+        // Most instances of the tests are placeholders.
+        builder.environment().put("TIDINGS_DEFAULT_CHECK", "false");
         process = builder.start();
         eventually(() -> get("/readyz").startsWith("ready"));
     }
