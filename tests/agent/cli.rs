@@ -445,7 +445,7 @@ fn a_closed_pipe_is_a_normal_end() {
 fn a_table_into_a_pipe_is_lines_without_colour() {
     let arguments = ["node", "--name", "a", "--cluster", cluster(), "--bind", ANY_PORT, "--service"];
     let mut command = tidings(&arguments);
-    let node = Process::start(command.arg("name=web,addr=127.0.0.1:80,tag=v1").env("CLICOLOR_FORCE", "0"));
+    let node = Process::start(command.arg("name=web,addr=127.0.0.1:80,tag=v1,check=none").env("CLICOLOR_FORCE", "0"));
     let lines: Vec<String> = (0..4).map(|_| node.line()).collect();
     assert!(lines.iter().all(|line| !line.contains('\x1b')), "{lines:?}");
     assert!(lines[0].contains("ready"), "{lines:?}");

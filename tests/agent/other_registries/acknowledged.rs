@@ -170,6 +170,9 @@ async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_
     let [of_a, of_b] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let b = agent_in(of_b.path(), "b", &[]).await;
     let a = agent_in(of_a.path(), "a", &[&b.registry]).await;
+    // A stranger would be of another cluster.
+    let saved = || std::fs::read_to_string(of_a.path().join("member.jsonl")).unwrap();
+    eventually("a has saved b", async || saved().contains("peer")).await;
     b.shut_down().await;
     a.put("web/lasting", "h:1", 0).await.unwrap();
     a.put("web/leased", "h:1", a.grant(60).await).await.unwrap();

@@ -103,7 +103,7 @@ const SITUATIONS: &[Situation] = &[
 impl Situation {
     fn instance(&self, id: &str, port: u16) -> Instance {
         // A kept instance would yield its address to the instance of another situation.
-        let host = SITUATIONS.iter().position(|one| one.name == self.name).unwrap() as u8 + 1;
+        let host = SITUATIONS.iter().position(|one| one.name == self.name).unwrap_or(0) as u8 + 1;
         let address = SocketAddr::from(([10, 0, 0, host], port));
         let key = format!("{}/{id}", self.name);
         if !self.has_keys {
