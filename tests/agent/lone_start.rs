@@ -234,16 +234,32 @@ fn shared_instances_stay_in_their_cluster_until_they_are_released() {
     production.until("/v2/services/db", 200);
 }
 
-#[test]
-fn a_single_agent_that_gets_seeds_which_name_it_keeps_its_shared_instances() {
+/// A single agent with a shared instance gets these options, and seeds that name it and `other`. Returns whether it
+/// still has the instance.
+fn keeps_shared_instance_with_seed(other: &str, more: &[&str]) -> bool {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let a = Agent::start("a", dir.path(), &[]);
     let db = json!({"Node": "db", "Address": "192.0.2.1", "Service": {"Service": "db", "Port": 5432}});
     assert_eq!(request(&a.http, "PUT", "/v1/catalog/register", "", &db).expect("it answers").0, 200);
-    let (own, (_silent, other)) = (a.addr.clone(), silent());
+    let own = a.addr.clone();
     a.stop();
-    let seeds = ["--bind", &own, "--join", &own, "--join", &other, "--join-policy", "warn", "--join-timeout", "100ms"];
-    Agent::start("a", dir.path(), &seeds).until("/v2/services/db", 200);
+    let seeds = ["--bind", &own, "--join", &own, "--join", other, "--join-policy", "warn", "--join-timeout", "100ms"];
+    let a = Agent::start("a", dir.path(), &[&seeds, more].concat());
+    let is_kept = a.get("/v2/agent").1["set_aside"].is_null();
+    a.until("/v2/services/db", if is_kept { 200 } else { 404 });
+    is_kept
+}
+
+#[test]
+fn a_single_agent_keeps_its_shared_instances_if_it_grows_and_not_if_it_moves() {
+    let (_silent, silent_seed) = silent();
+    assert!(keeps_shared_instance_with_seed(&silent_seed, &[]));
+    let (_stranger, seed) = Process::node("b", &[]);
+    assert!(!keeps_shared_instance_with_seed(&seed, &[]));
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let key = dir.path().join("key");
+    assert_eq!(output(tidings_at("", &["keygen", "--output"]).arg(&key)).0, Some(0));
+    assert!(!keeps_shared_instance_with_seed(&silent_seed, &["--key-file", key.to_str().expect("text")]));
 }
 
 #[cfg(unix)]

@@ -74,8 +74,8 @@ async fn obey(registry: &Registry, words: &[&str]) -> Result<(), Box<dyn Error>>
             println!("seen {}", texts.collect::<Result<Vec<_>, _>>()?.join(" "));
         }
         ["owners", service, count] => {
-            let service = registry.lookup(service)?;
-            let owner = |number| owner_of(&service, format!("schlüssel {number}").as_bytes());
+            let service = registry.lookup(service).ok();
+            let owner = |number| owner_of(service.as_ref()?, format!("schlüssel {number}").as_bytes());
             let names = (0..count.parse::<u32>()?).filter_map(owner).map(|owner| Arc::clone(&owner.member.name));
             println!("owners {}", names.collect::<Vec<_>>().join(" "));
         }

@@ -55,10 +55,13 @@ pub(super) async fn open(
     let enquiry = Enquiry { cluster: &plan.cluster, trust: &plan.trust, local: config.addr, now };
     let stated = hash_of_seeds(if plan.has_named_targets { &plan.join } else { &[] });
     let has_same_seeds = dir.memory.seeds.is_none_or(|last| last == stated);
+    let key = configured.as_ref().map(|ring| ring.in_use().fingerprint());
+    let is_founder = std::mem::replace(&mut dir.memory.key, key) == key && enquiry.is_founder(seeds, &start.peers);
     // Releases before 0.3.0 have saved too few members to tell one cluster from another.
-    if plan.has_named_targets && dir.memory.seeds.is_some() {
+    if plan.has_named_targets && dir.memory.seeds.is_some() && !(is_founder && has_same_seeds) {
         let found = ask_if_needed(&enquiry, seeds, &dir, &start, has_same_seeds).await;
-        if found == SeedsCluster::KnowsNoSavedMember || (found == SeedsCluster::Silent && !has_same_seeds) {
+        let trusts_silence = has_same_seeds || is_founder;
+        if found == SeedsCluster::KnowsNoSavedMember || (found == SeedsCluster::Silent && !trusts_silence) {
             // Under the same seeds, the saved members may still come, and must recognise this one. With identities,
             // only the join shows whether a seed is revoked.
             if found == SeedsCluster::KnowsNoSavedMember && !has_same_seeds && plan.trust.identity.is_none() {
@@ -108,16 +111,13 @@ async fn ask_if_needed(
     if saved.is_empty() && (has_same_seeds || !dir.has_writes_of_cluster()) {
         return SeedsCluster::KnowsSavedMember;
     }
-    if enquiry.is_founder(seeds, &start.peers) {
-        return SeedsCluster::KnowsSavedMember;
-    }
     saved.insert(enquiry.trust.member_id(start.id));
     enquiry.ask_seeds(seeds, &saved).await
 }
 
 fn set_aside(dir: &mut DataDir, start: &mut SavedStart, seeds: u64) -> Result<(), DataDirError> {
     let folder = dir.set_aside(unix_ms())?;
-    dir.memory = ClusterMemory { seeds: Some(seeds), ..ClusterMemory::default() };
+    dir.memory = ClusterMemory { seeds: Some(seeds), key: dir.memory.key, ..ClusterMemory::default() };
     start.peers.clear();
     tracing::warn!(target: NODE_LOG, "no join target has shown that it is of the cluster of the last run, so the \
         saved members, view, shared instances and rules are set aside in {folder:?}; they return when a saved member \

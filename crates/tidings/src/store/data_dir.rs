@@ -55,6 +55,9 @@ pub(crate) struct ClusterMemory {
     /// A hash of the stated join targets. Releases before 0.3.0 have not saved it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) seeds: Option<u64>,
+    /// The fingerprint of the configured key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) key: Option<u64>,
     /// The members that have left, ended or begun to drain, the latest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) departed: Vec<NodeId>,

@@ -150,7 +150,7 @@ class Checks:
         # failures.md, "Guarantees": views converge if a seed runs.
         if not self.model.agents(cluster):
             return
-        # The lookup of an unknown service ends the program, so it gets only those that it must know by now.
+        # The lookup of an unknown service ends the program of 0.2.0, so it gets only those that it must know by now.
         known = {unit.service for unit in self.model.instances(cluster) if unit.is_published and is_thorough}
         for service in sorted(known | {asker.service}):
             found = lookups.embedded(self.real.processes[asker], service)

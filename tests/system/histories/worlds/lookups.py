@@ -110,7 +110,7 @@ def tidings_get(machines, agent, service):
 def embedded(process, service):
     """The names of the members among whose instances an embedded member divides keys.
 
-    The program ends if it does not know the service.
+    The program of 0.2.0 ends if it does not know the service.
     """
     start = len(process.log())
 
