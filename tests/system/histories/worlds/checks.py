@@ -82,10 +82,15 @@ class Checks:
                     identity = calls[address]
                     reached.add(identity)
                     kind = self.fault_of(agent, service, address, stated, identity, is_waiting)
-                    if kind == "other-cluster" or (kind and name != "consul_catalog"):
+                    if kind and (name != "consul_catalog" or self.is_foreign_listing(agent, kind, address)):
                         yield kind, f"{name} gives {address} for {service}, where {identity or 'nothing'} answers"
                 for identity in self.expected(agent, service, is_waiting) - reached:
                     yield "missing", f"{name} lacks {identity}"
+
+    def is_foreign_listing(self, agent, kind, address):
+        """Consul's catalog also lists what gets no calls, so it is wrong only with an instance of another cluster."""
+        unit = self.unit_at(address)
+        return kind == "other-cluster" and not (unit and self.model.may_be_listed(unit, agent.machine.cluster))
 
     def expected(self, agent, service, is_waiting):
         cluster = agent.machine.cluster

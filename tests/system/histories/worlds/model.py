@@ -183,6 +183,10 @@ class Model:
         is_served = any(peer.serves for peer in self.instances(name, unit.service))
         return unit.owner.identity in self.clusters[name].crashed and not is_served
 
+    def may_be_listed(self, unit, name):
+        """failures.md: what has crashed in this cluster before its machine moved is listed until it is down."""
+        return name in unit.machine.former_clusters and unit.service in self.clusters[name].harmed
+
     def may_be_kept(self, unit):
         """failures.md, "Self-preservation": two lost instances, or silent hosts, and no healthy instance is left."""
         peers = self.instances(unit.machine.cluster, unit.service)
