@@ -271,6 +271,8 @@ fn the_first_agent_back_from_a_joint_restart_has_the_services_of_the_other() {
     let a = Agent::start("a", a_dir.path(), &[&join[..], &PAYMENTS].concat());
     let b = Agent::start("b", b_dir.path(), &join);
     b.until("/v2/services/payments", 200);
+    // An agent announces its restart only to the members that it knows.
+    a.until("/v2/members/b", 200);
     let mut silent = Vec::new();
     for agent in [a, b] {
         agent.process.signal("USR2");

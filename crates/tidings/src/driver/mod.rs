@@ -236,6 +236,8 @@ struct Driver {
     troubles: TroubleWatch,
     data_dir: Option<DataDirWriter>,
     aside: AsideWatch,
+    /// The other agents at the planned restart with which the last run has ended.
+    agents_before: Vec<NodeId>,
     /// Waits until the whole recording is in its file.
     recorded: Option<Box<dyn FnOnce()>>,
     /// Whether the program has asked the member to leave.
@@ -458,7 +460,9 @@ impl Driver {
             let members = self.shared.reader.members();
             let mut locked = self.shared.writes.lock();
             let reachable = members.iter().filter(|one| one.state == MemberState::Reachable);
-            let agents = reachable.filter(|one| one.back_within.is_some() || locked.writes.own().is_agent(one.peer.id));
+            // An agent that has only just returned may not have said yet that it is one.
+            let mut is_agent = |id| self.agents_before.contains(&id) || locked.writes.own().is_agent(id);
+            let agents = reachable.filter(|one| one.back_within.is_some() || is_agent(one.peer.id));
             let agents = agents.map(|one| one.peer.id).take(PEERS_MAX).collect();
             drop(locked);
             data_dir.note_restart(AnnouncedRestart { until_ms: unix_ms() + 1_000 * u64::from(seconds), agents });

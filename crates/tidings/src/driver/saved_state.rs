@@ -56,15 +56,18 @@ pub(super) async fn open(
     let stated = hash_of_seeds(if plan.has_named_targets { &plan.join } else { &[] });
     let has_same_seeds = dir.memory.seeds.is_none_or(|last| last == stated);
     let key = configured.as_ref().map(|ring| ring.in_use().fingerprint());
-    let is_founder = std::mem::replace(&mut dir.memory.key, key) == key && enquiry.is_founder(seeds, &start.peers);
+    let has_same_key = std::mem::replace(&mut dir.memory.key, key) == key;
+    let is_founder = has_same_key && enquiry.is_founder(seeds, &start.peers);
     // Releases before 0.3.0 have saved too few members to tell one cluster from another.
     if plan.has_named_targets && dir.memory.seeds.is_some() && !(is_founder && has_same_seeds) {
         let found = ask_if_needed(&enquiry, seeds, &dir, &start, has_same_seeds).await;
         let trusts_silence = has_same_seeds || is_founder;
         if found == SeedsCluster::KnowsNoSavedMember || (found == SeedsCluster::Silent && !trusts_silence) {
-            // Under the same seeds, the saved members may still come, and must recognise this one. With identities,
-            // only the join shows whether a seed is revoked.
-            if found == SeedsCluster::KnowsNoSavedMember && !has_same_seeds && plan.trust.identity.is_none() {
+            // After one sign of a move, the saved members may still come, and must recognise this one. After two, its
+            // old id would mislead the members that move with it. With identities, only the join shows whether a seed
+            // is revoked.
+            let signs = [found == SeedsCluster::KnowsNoSavedMember, !has_same_seeds, !has_same_key];
+            if signs.into_iter().filter(|is_so| *is_so).count() >= 2 && plan.trust.identity.is_none() {
                 start.id = config.id;
             }
             set_aside(&mut dir, &mut start, stated)?;

@@ -176,8 +176,8 @@ impl Driver {
             // A node accepts them as its first input.
             let _ = effects.handle_input(Input::SetTags(plan.tags));
         }
-        if let Some((view, restart)) = shared.saved.as_ref().zip(saved.restart) {
-            effects.handle_all(saved_state::instances_before_restart(view, &restart));
+        if let Some((view, restart)) = shared.saved.as_ref().zip(saved.restart.as_ref()) {
+            effects.handle_all(saved_state::instances_before_restart(view, restart));
         }
         Ok(Self {
             effects,
@@ -203,6 +203,7 @@ impl Driver {
             commands,
             data_dir,
             aside: saved.aside,
+            agents_before: saved.restart.map(|restart| restart.agents).unwrap_or_default(),
             recorded: recorded.map(|wait| Box::new(wait) as Box<dyn FnOnce()>),
             is_leaving: false,
             leaves_at: None,

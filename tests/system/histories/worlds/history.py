@@ -10,6 +10,7 @@ from plan import QUIET
 
 # Views converge within 60 s, but a wrong address must go sooner: checks and failure detection take a few seconds.
 WRONG_ADDRESS_S_MAX = 15
+RESTART_TIMEOUT_S = 30
 WRONG_ADDRESSES = {"other-cluster", "wrong-address", "gone", "maintenance", "closed-port", "failing-check"}
 
 
@@ -46,9 +47,10 @@ class History:
         for agent in self.agents():
             self.real.wait_until_up(agent)
         start, is_thorough, since = time.monotonic(), False, {}
+        wrong_s_max = WRONG_ADDRESS_S_MAX + RESTART_TIMEOUT_S * self.model.may_await_restart()
         while True:
             now = time.monotonic()
-            is_overdue = any(now - since[kind] > WRONG_ADDRESS_S_MAX for kind in since.keys() & WRONG_ADDRESSES)
+            is_overdue = any(now - since[kind] > wrong_s_max for kind in since.keys() & WRONG_ADDRESSES)
             is_last = is_overdue or now - start > self.patience_s
             found = self.check(is_thorough or is_last)
             if is_last or (is_thorough and not found):

@@ -65,6 +65,8 @@ class Machine:
         self.is_on, self.replacements, self.former_clusters = False, 0, set()
         # Its agent has had only planned restarts since the world was last quiet.
         self.has_view = False
+        # Its agent has begun a planned restart since then, and whether it has then ended in another way.
+        self.has_restarted = self.may_be_awaited = False
         # The members on other hosts that its agent may have saved, and those of them that it may take to be running.
         self.met, self.awaits = set(), set()
         self.may_wait = False
@@ -146,7 +148,9 @@ class Model:
         if how == "kill":
             # A change of the view is saved within 10 s.
             machine.awaits |= machine.met
+        machine.has_restarted |= how == "restart"
         if how != "restart":
+            machine.may_be_awaited = machine.has_restarted
             machine.has_view = False
             for server in machine.servers:
                 server.has_served = False
@@ -157,6 +161,7 @@ class Model:
             cluster.carriers = {agent.machine for agent in agents if self.must_have_entry(name)}
             for machine in self.machines_of(name):
                 machine.has_view = machine.agent.runs
+                machine.has_restarted = machine.may_be_awaited = False
                 machine.may_wait = self.may_wait(machine)
                 if machine.agent.runs:
                     machine.is_order_new = False
@@ -171,6 +176,10 @@ class Model:
     def may_wait(self, machine):
         """data-directory.md, "A start without the other members": a saved member may run, and no agent answers."""
         return machine.may_wait and self.agents(machine.cluster) == [machine.agent]
+
+    def may_await_restart(self):
+        """operate.md, "A planned restart": an agent that ends before it is back keeps its calls until its timeout."""
+        return any(machine.may_be_awaited for machine in self.machines)
 
     def may_be_isolated(self, machine):
         """failures.md, "Network partitions": the other agents are gone, and a host has fallen silent."""

@@ -451,6 +451,10 @@ impl Node {
         self.become_ready(out);
     }
 
+    pub(in crate::node) const fn joined_at(&self) -> Option<Time> {
+        self.own.joining.joined_at
+    }
+
     pub(in crate::node) fn become_ready(&mut self, out: &mut Outbox) {
         let Some(joined_at) = self.own.joining.joined_at else { return };
         if !self.own.joining.is_ready() && !self.awaits_namesake(joined_at) && !self.lacks_rules_of_seed() {

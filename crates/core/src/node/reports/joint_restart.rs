@@ -2,6 +2,7 @@
 //! deny its instances. It takes them from the view that it had before, and awaits that agent as the other members do.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::effect::{Event, GoneReason, InstanceBeforeRestart, Outbox, Report};
 use crate::membership::{Generation, Member, MemberState, NodeId};
@@ -10,6 +11,9 @@ use crate::records::PackedInstance;
 use crate::sorted_map::SortedMap;
 use crate::time::Time;
 use crate::wire::{ListedMember, ListedState};
+
+/// A member that has joined only just before another one leaves may have missed its announcement.
+const KNOWN_TO_ALL_AFTER: Duration = Duration::from_secs(2);
 
 /// The agents that this member knew before its planned restart, until it has joined.
 #[derive(Default, Debug)]
@@ -36,8 +40,10 @@ impl Node {
 
     /// Tells a joining member which members have left for good: these get the last generation of their start.
     pub(in crate::node) fn mark_final_departures(&self, members: &mut [ListedMember]) {
+        let Some(joined_at) = self.joined_at() else { return };
+        let was_told = |id| self.roster.get(id).is_some_and(|entry| entry.since >= joined_at + KNOWN_TO_ALL_AFTER);
         for listed in members.iter_mut().filter(|listed| listed.state == ListedState::Left) {
-            if !self.reports.restarts.awaits(listed.peer.id) {
+            if was_told(listed.peer.id) && !self.reports.restarts.awaits(listed.peer.id) {
                 listed.peer.generation = Generation::new(listed.peer.epoch(), u16::MAX);
             }
         }
@@ -58,7 +64,9 @@ impl Node {
             std::mem::take(&mut self.reports.agents_before.0)
         {
             let has_successor = self.roster.is_present_at(member.peer.addr);
-            if until <= now || has_successor || self.roster.get(owner).is_some() {
+            // Old gossip may have named the agent before the list said that it has left.
+            let is_listed = self.roster.get(owner).is_some_and(|entry| entry.state != MemberState::Left);
+            if until <= now || has_successor || is_listed {
                 continue;
             }
             let member = Member { back_within: Some(until.since(now)), ..member };

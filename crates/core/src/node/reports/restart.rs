@@ -273,7 +273,9 @@ mod tests {
     #[test]
     fn an_agent_that_is_back_first_keeps_the_instances_of_one_that_restarts_and_not_of_one_that_has_left() {
         assert_eq!(healthy_at_joiner(announced(2)), [1, 0]);
-        assert_eq!(healthy_at_joiner(TestNodes::joined(2)), [0, 0]);
+        let mut settled = TestNodes::joined(2);
+        settled.run(Duration::from_secs(3));
+        assert_eq!(healthy_at_joiner(settled), [0, 0]);
     }
 
     #[test]
