@@ -7,6 +7,7 @@ mod command;
 mod file_check;
 mod foreign_text;
 mod names;
+mod own_text;
 mod reads;
 mod render;
 pub(super) mod renderer;

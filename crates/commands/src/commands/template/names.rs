@@ -6,8 +6,6 @@ use minijinja::value::{Kwargs, Value};
 use minijinja::{Environment, Error};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::foreign_text::unmasked;
-
 /// The longest label of DNS, in bytes.
 const LABEL_BYTES_MAX: usize = 63;
 
@@ -93,5 +91,5 @@ fn identifier(text: &str, stand_in: char, is_plain: impl Fn(char) -> bool) -> St
 }
 
 fn with_hash(name: &str, separator: char, original: &str) -> String {
-    format!("{name}{separator}{:08x}", xxh3_64(unmasked(original).as_bytes()) as u32)
+    format!("{name}{separator}{:08x}", xxh3_64(original.as_bytes()) as u32)
 }

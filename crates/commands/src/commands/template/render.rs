@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Kwargs, Serde, Value};
-use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, context};
+use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, context};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::text_file::{TextFileError, read_text_file};
 use tidings_core::view::scope::LookupScope;
 
-use super::foreign_text::{Pass, TrialPrints, escape_prints};
+use super::foreign_text::encode_foreign_text;
 use super::names;
+use super::own_text::{keep_own_text_in_slices, with_own_text_marked};
 use super::template_data::{TemplateData, TemplateInstance};
 
 /// Largest size in bytes of a template, and of each template that it includes.
@@ -75,25 +76,12 @@ pub(super) fn read_source(path: &Path) -> Result<String, RenderError> {
 
 /// Checks that the template has no syntax error.
 pub(super) fn check(path: &Path, source: String) -> Result<(), RenderError> {
-    prepared(path, source, &Arc::default(), Pass::Final).map(drop)
+    prepared(path, source, &Arc::default()).map(drop)
 }
 
 /// Renders the template. The same template and the same view give the same bytes.
 pub(super) fn render(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<Vec<u8>, RenderError> {
-    let mut environment = prepared(path, source.clone(), scene, Pass::Final)?;
-    let mut trial = prepared(path, source, scene, Pass::Trial)?;
-    let of = Arc::clone(scene);
-    escape_prints(&mut environment, move || {
-        let prints = TrialPrints::default();
-        prints.record(&mut trial);
-        // The final pass reports the errors of the template.
-        let _ = output_of(Path::new(""), &trial, &of);
-        prints
-    });
-    output_of(path, &environment, scene)
-}
-
-fn output_of(path: &Path, environment: &Environment<'_>, scene: &TemplateData) -> Result<Vec<u8>, RenderError> {
+    let environment = prepared(path, source, scene)?;
     let template = environment.get_template(MAIN).map_err(|error| RenderError::of(path, &error))?;
     let mut rendered = BoundedBuffer(Vec::new());
     let seen = context! {
@@ -114,22 +102,21 @@ fn output_of(path: &Path, environment: &Environment<'_>, scene: &TemplateData) -
 /// The name of the main template. Included templates have the names of their files.
 const MAIN: &str = "<template>";
 
-fn prepared(
-    path: &Path,
-    source: String,
-    scene: &Arc<TemplateData>,
-    pass: Pass,
-) -> Result<Environment<'static>, RenderError> {
+fn prepared(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<Environment<'static>, RenderError> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
-    environment.set_auto_escape_callback(|_| AutoEscape::None);
+    encode_foreign_text(&mut environment);
+    keep_own_text_in_slices(&mut environment);
     let mut syntax = SyntaxConfig::builder();
     syntax.keep_trailing_newline(true).trim_blocks(true).lstrip_blocks(true);
-    environment.set_syntax(syntax.build().expect("the usual delimiters are valid"));
+    let syntax = syntax.build().expect("the usual delimiters are valid");
+    let source = with_own_text_marked(source, &syntax).map_err(|error| RenderError::of(path, &error))?;
+    environment.set_syntax(syntax.clone());
     environment.set_fuel(Some(STEPS_MAX));
     let folder = path.parent().map(Path::to_owned).unwrap_or_default();
-    environment.set_loader(move |name| include(&folder, name));
-    add_functions(&mut environment, scene, pass);
+    environment
+        .set_loader(move |name| include(&folder, name)?.map(|text| with_own_text_marked(text, &syntax)).transpose());
+    add_functions(&mut environment, scene);
     names::add_filters(&mut environment);
     environment.add_template_owned(MAIN, source).map_err(|error| RenderError::of(path, &error))?;
     Ok(environment)
@@ -148,39 +135,37 @@ fn include(folder: &Path, name: &str) -> Result<Option<String>, Error> {
     }
 }
 
-fn add_functions(environment: &mut Environment<'static>, scene: &Arc<TemplateData>, pass: Pass) {
+fn add_functions(environment: &mut Environment<'static>, scene: &Arc<TemplateData>) {
     let of = Arc::clone(scene);
-    environment.add_function("instances", move |service: Option<String>, more: Kwargs| {
-        instances(&of, service, &more, pass).map(|found| pass.foreign(found))
-    });
+    environment.add_function("instances", move |service: Option<String>, more: Kwargs| instances(&of, service, &more));
     let of = Arc::clone(scene);
     environment.add_function("services", move |more: Kwargs| {
-        let (tag, scope) = (text(&more, "tag", pass)?, scope(&more, pass)?);
+        let (tag, scope) = (text(&more, "tag")?, scope(&more)?);
         more.assert_all_used()?;
         let services = of.services(&scope);
         let wanted = services.values().filter(|service| tag.as_ref().is_none_or(|tag| service.tags.contains(tag)));
-        Ok::<_, Error>(pass.foreign(wanted.map(value).collect()))
+        Ok::<_, Error>(wanted.map(value).collect::<Value>())
     });
     let of = Arc::clone(scene);
     environment.add_function("members", move |more: Kwargs| {
-        let (state, zone) = (text(&more, "state", pass)?, text(&more, "zone", pass)?);
+        let (state, zone) = (text(&more, "state")?, text(&more, "zone")?);
         more.assert_all_used()?;
         let wanted = of.members.iter().filter(|member| {
             state.as_ref().is_none_or(|state| member.state == *state)
                 && zone.as_ref().is_none_or(|zone| member.zone == *zone)
         });
-        Ok::<_, Error>(pass.foreign(wanted.map(value).collect()))
+        Ok::<_, Error>(wanted.map(value).collect::<Value>())
     });
     let of = Arc::clone(scene);
     environment.add_function("zones", move || {
         let zones: std::collections::BTreeSet<&str> =
             of.members.iter().map(|member| member.zone.as_str()).collect_tree();
-        pass.foreign(zones.into_iter().filter(|zone| !zone.is_empty()).map(Value::from).collect())
+        zones.into_iter().filter(|zone| !zone.is_empty()).collect::<Value>()
     });
     environment.add_function("env", |name: String, more: Kwargs| {
-        let default: Option<String> = more.get("default")?;
+        let default: Option<Value> = more.get("default")?;
         more.assert_all_used()?;
-        std::env::var(&name).ok().or(default).ok_or_else(|| {
+        std::env::var(&name).ok().map(Value::from_safe_string).or(default).ok_or_else(|| {
             Error::new(ErrorKind::UndefinedError, format!("the environment has no {name:?}, and there is no default="))
         })
     });
@@ -204,23 +189,22 @@ fn resolve(scene: &TemplateData, instance: &Value) -> Result<Value, Error> {
 }
 
 /// Reads the arguments `namespace` and `group` of a template function.
-fn scope(more: &Kwargs, pass: Pass) -> Result<LookupScope, Error> {
-    Ok(LookupScope::of(text(more, "namespace", pass)?.as_deref(), text(more, "group", pass)?.as_deref()))
+fn scope(more: &Kwargs) -> Result<LookupScope, Error> {
+    Ok(LookupScope::of(text(more, "namespace")?.as_deref(), text(more, "group")?.as_deref()))
 }
 
-fn text(more: &Kwargs, name: &str, pass: Pass) -> Result<Option<String>, Error> {
-    Ok(more.get::<Option<String>>(name)?.map(|text| pass.real(&text)))
+fn text(more: &Kwargs, name: &str) -> Result<Option<String>, Error> {
+    more.get(name)
 }
 
 /// The template function `instances`. `tag` is one tag or a list; an instance must have all of them.
-fn instances(scene: &TemplateData, service: Option<String>, more: &Kwargs, pass: Pass) -> Result<Value, Error> {
-    let service = service.map(|service| pass.real(&service));
+fn instances(scene: &TemplateData, service: Option<String>, more: &Kwargs) -> Result<Value, Error> {
     let tags: Vec<String> = match more.get::<Option<Value>>("tag")? {
         None => Vec::new(),
-        Some(one) if one.as_str().is_some() => vec![pass.real(&one.to_string())],
-        Some(several) => several.try_iter()?.map(|tag| pass.real(&tag.to_string())).collect(),
+        Some(one) if one.as_str().is_some() => vec![one.to_string()],
+        Some(several) => several.try_iter()?.map(|tag| tag.to_string()).collect(),
     };
-    let (zone, scope) = (text(more, "zone", pass)?, scope(more, pass)?);
+    let (zone, scope) = (text(more, "zone")?, scope(more)?);
     let is_healthy = more.get::<Option<bool>>("healthy")?.unwrap_or(true);
     more.assert_all_used()?;
     let is_wanted = |instance: &&TemplateInstance| {
@@ -256,8 +240,11 @@ impl Write for BoundedBuffer {
 
 #[cfg(test)]
 mod tests {
+    use proptest::sample::select;
+    use proptest::strategy::Strategy;
     use serde_json::json;
 
+    use super::super::foreign_text::is_special;
     use super::super::template_data::tests::{listed, scene};
     use super::*;
 
@@ -340,16 +327,65 @@ mod tests {
     proptest::proptest! {
         #![proptest_config(proptest::prelude::ProptestConfig {
             rng_seed: proptest::test_runner::RngSeed::Fixed(1),
-            cases: 64,
+            cases: 256,
             ..Default::default()
         })]
 
         #[test]
-        fn no_text_of_a_member_adds_a_word_or_a_directive(team in "[a ;\n#{}\u{85}\u{F0020}\u{F003B}]{1,4}") {
-            let text = with_team("{{ team }}{{ ';' }}{{ 'x ' ~ team ~ ';' }}{{ team | reverse }}{{ team[1:] }}", &team);
-            let special: String = text.chars().filter(|c| " ;\n#{}\u{85}".contains(*c)).collect();
-            proptest::prop_assert_eq!(special, "; ;", "{}", text);
+        fn own_text_is_intact_and_no_text_of_a_member_adds_a_special_character(
+            (expression, own) in any_expression(),
+            team in "[a ;\n#{}\"\u{85}]{1,4}",
+        ) {
+            let text = with_team(&format!("{MACRO}{{{{ {expression} }}}}"), &team);
+            let special: String = text.chars().filter(|c| is_special(*c) && *c != '%').collect();
+            proptest::prop_assert_eq!(special, own, "{} gives {}", expression, text);
         }
+    }
+
+    const MACRO: &str = "{% macro line(x) %}#{{ x }};{% endmacro %}";
+
+    /// An expression, and the special characters that it has written itself.
+    fn any_expression() -> impl Strategy<Value = (String, String)> {
+        let own = "[a ;#{]{1,3}".prop_map(|text| (format!("'{text}'"), text.replace('a', "")));
+        let foreign = ["team", "team[1:]", "team | trim", "team | split(' ') | first", "team | replace(' ', '-')"];
+        let foreign = select(foreign.to_vec()).prop_map(|text| (format!("({text})"), String::new()));
+        own.boxed().prop_union(foreign.boxed()).prop_recursive(4, 16, 2, |inner| {
+            (inner.clone(), inner, 0..14).prop_map(|((a, of_a), (b, of_b), form)| match form {
+                0 => (format!("({a} ~ {b})"), of_a + &of_b),
+                1 => (format!("({a} + {b})"), of_a + &of_b),
+                2 => (format!("([{a}, {b}] | join(' '))"), format!("{of_a} {of_b}")),
+                3 => (format!("('%s;%s' | format({a}, {b}))"), format!("{of_a};{of_b}")),
+                4 => (format!("line({a})"), format!("#{of_a};")),
+                5 => (format!("({a} if team == team ~ '' else {b})"), of_a),
+                6 => (format!("({{team: {a}, 'x y z 1': {b}}}[team])"), of_a),
+                7 => (format!("({a} | upper | title | string)"), of_a),
+                8 => (format!("(('x' ~ {a} ~ 'x') | trim)"), of_a),
+                9 => (format!("(('x' ~ {a}) | indent(2, true))"), format!("  {of_a}")),
+                10 => (format!("({a} | reverse)"), of_a.chars().rev().collect()),
+                11 => (format!("('xx' ~ {a})[1:]"), of_a),
+                12 => (format!("(('q' ~ {a}) | replace('q', '{{ '))"), format!("{{ {of_a}")),
+                _ => (format!("(missing | default({a}) * 2)"), of_a.repeat(2)),
+            })
+        })
+    }
+
+    #[test]
+    fn a_value_of_a_member_changes_no_text_of_the_template() {
+        for (template, printed) in [
+            ("{{ ' backup' if team == 'hot standby' }};", " backup;"),
+            ("{{ {'hot standby': ' backup', 'other': ''}[team] }};", " backup;"),
+            ("{% macro m() %}{% if team in 'hot standby' %} backup{% endif %};{% endmacro %}{{ m() }}", " backup;"),
+            ("{{ (' backup; # ' ~ team ~ ' ') | trim }}", "backup; # hot%20standby"),
+            ("{{ ('backup; # ' ~ team) | indent(2, true) }}", "  backup; # hot%20standby"),
+            ("{{ 'a' ' b' }}{{ ['c d', team][0:] }}{{ team | e }}", "a b['c d', 'hot%20standby']hot standby"),
+            (
+                "{{ team | replace(' ', '; ') }} {{ env('TIDINGS_NO_SUCH', default=team) }}",
+                "hot; standby hot%20standby",
+            ),
+        ] {
+            assert_eq!(with_team(template, "hot standby"), printed, "{template}");
+        }
+        assert!(made("\n{% autoescape false %}{% endautoescape %}", &two()).unwrap_err().contains("line 2"));
     }
 
     #[test]
