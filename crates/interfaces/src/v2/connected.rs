@@ -95,8 +95,18 @@ impl EventSource for RegistrationStream {
                 self.http.services.report(&self.check_id, CheckOutcome::passing("the client is connected")).await;
             self.has_ended = matches!(reported, Err(LocalServiceError::UnknownCheck { .. }));
         }
-        Some(event_text("ended", &DoneJson { done: "the instance was withdrawn, or registered again".to_owned() }))
+        Some(ended())
     }
+
+    /// Otherwise the client would undo a drain that has ended since the last report, when the agent is back.
+    fn last_event(&mut self) -> Option<String> {
+        let is_withdrawn = self.http.services.check(&self.check_id).is_none();
+        (is_withdrawn && !std::mem::replace(&mut self.has_ended, true)).then(ended)
+    }
+}
+
+fn ended() -> String {
+    event_text("ended", &DoneJson { done: "the instance was withdrawn, or registered again".to_owned() })
 }
 
 impl Drop for RegistrationStream {

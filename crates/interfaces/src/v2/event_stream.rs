@@ -47,6 +47,11 @@ pub(super) trait EventSource: Send + 'static {
     /// The lines of the next event; `None` ends the stream. No event may be lost if the future is dropped.
     fn next(&mut self) -> impl Future<Output = Option<String>> + Send;
 
+    /// What the client must still learn when the server closes.
+    fn last_event(&mut self) -> Option<String> {
+        None
+    }
+
     /// The id of its present position, if a client can come back with one.
     fn id(&self) -> Option<EventId> {
         None
@@ -142,7 +147,7 @@ impl EventStreamPlace {
             let lines = tokio::select! {
                 biased;
                 () = queue.closed() => return,
-                _ = closing.wait_for(|is_closing| *is_closing) => return,
+                _ = closing.wait_for(|is_closing| *is_closing) => source.last_event(),
                 lines = source.next() => lines,
                 // The first comment is sent at once. It shows the client that its subscription is active.
                 _ = comment.tick() => Some(COMMENT.to_owned()),

@@ -29,6 +29,8 @@ final class AgentRegistration implements AutoCloseable {
     private volatile InputStream connection = InputStream.nullInputStream();
     /** Null while the agent expects no heartbeats. */
     private volatile String heartbeatPath;
+    /** Null until the first registration. */
+    private String id;
 
     AgentRegistration(MemberClient member, Map<String, Object> fields, OwnStatus status) {
         this.member = member;
@@ -54,7 +56,14 @@ final class AgentRegistration implements AutoCloseable {
     private void keepRegistered() {
         while (isWanted) {
             try {
-                holdUntilEnded();
+                if (!isDrainedByOperator()) {
+                    holdUntilEnded();
+                }
+                status.ended();
+                if (isWanted) {
+                    LOG.warn("An operator has removed " + id + " from tidings, or another process has taken that id;"
+                            + " restart the application to register it again");
+                }
                 return;
             } catch (IOException | RuntimeException error) {
                 if (isWanted) {
@@ -62,6 +71,19 @@ final class AgentRegistration implements AutoCloseable {
                 }
             }
         }
+    }
+
+    /** A registration would end that drain. */
+    private boolean isDrainedByOperator() throws IOException {
+        if (id == null || status.wanted().equals("draining")) {
+            return false;
+        }
+        var response = member.get("/v2/registrations/" + MemberClient.escape(id), MemberClient.TIMEOUT);
+        if (response.statusCode() == 404) {
+            return false;
+        }
+        Object state = MemberClient.field(MemberClient.json(response), "registration", "record", "status", "state");
+        return "draining".equals(state);
     }
 
     private void holdUntilEnded() throws IOException {
@@ -74,17 +96,12 @@ final class AgentRegistration implements AutoCloseable {
                 return;
             }
             Object registration = MemberClient.field(waitFor("registered", events), "registration");
-            String id = (String) MemberClient.field(registration, "record", "id");
+            id = (String) MemberClient.field(registration, "record", "id");
             heartbeatPath = heartbeatPathOf(registration);
             retries.succeeded();
             LOG.info("tidings has registered " + id);
             status.registered(id, stated);
             waitFor("ended", events);
-            status.ended();
-            if (isWanted) {
-                LOG.warn("An operator has removed " + id + " from tidings, or another process has taken that id;"
-                        + " restart the application to register it again");
-            }
         } finally {
             heartbeatPath = null;
         }

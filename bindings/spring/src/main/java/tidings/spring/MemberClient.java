@@ -7,11 +7,17 @@ import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.net.http.HttpTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.UnaryOperator;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.TrustManager;
@@ -33,17 +39,23 @@ final class MemberClient {
     private final boolean isUnderRun;
 
     MemberClient(TidingsProperties settings, Environment environment) throws IOException {
+        this(settings, environment, UnaryOperator.identity());
+    }
+
+    /** With `adapt`, a test gives the client the behaviour of another version of Java. */
+    MemberClient(TidingsProperties settings, Environment environment, UnaryOperator<HttpClient> adapt)
+            throws IOException {
         this.settings = settings;
         String ofRun = environment.getProperty("TIDINGS_MEMBER_URL");
         isUnderRun = StringUtils.hasText(ofRun);
         address = parseAddress(isUnderRun ? ofRun : settings.httpAddr().strip());
         tokenOfRun = environment.getProperty("TIDINGS_INSTANCE_TOKEN", "");
-        http = HttpClient.newBuilder()
+        http = adapt.apply(HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
                 .proxy(HttpClient.Builder.NO_PROXY)
                 .sslContext(tlsFor(address))
                 .executor(Executors.newCachedThreadPool(work -> Threads.daemon("http", work)))
-                .build();
+                .build());
         // A token that cannot be read stops the start.
         token();
     }
@@ -71,8 +83,10 @@ final class MemberClient {
         json(send(method, path, body, timeout, HttpResponse.BodyHandlers.ofString()));
     }
 
+    /** From Java 26 on, the timeout of a request also ends its body. So only the wait for the headers has one. */
     InputStream openStream(String path, Map<String, ?> body) throws IOException {
-        var response = send("POST", path, body, TIMEOUT, HttpResponse.BodyHandlers.ofInputStream());
+        var sending = http.sendAsync(request("POST", path, body).build(), HttpResponse.BodyHandlers.ofInputStream());
+        var response = waitFor(sending);
         if (response.statusCode() == 200) {
             return response.body();
         }
@@ -129,20 +143,34 @@ final class MemberClient {
     private <T> HttpResponse<T> send(
             String method, String path, Map<String, ?> body, Duration timeout, HttpResponse.BodyHandler<T> reader)
             throws IOException {
-        String text = body == null ? "" : JsonWriter.standard().writeToString(body);
-        HttpRequest.Builder request = HttpRequest.newBuilder(address.resolve(path))
-                .timeout(timeout)
-                .method(method, HttpRequest.BodyPublishers.ofString(text));
-        String token = token();
-        if (!token.isEmpty()) {
-            request.header("Authorization", "Bearer " + token);
-        }
         try {
-            return http.send(request.build(), reader);
+            return http.send(request(method, path, body).timeout(timeout).build(), reader);
         } catch (InterruptedException interrupted) {
             Thread.currentThread().interrupt();
             throw new IOException(interrupted);
         }
+    }
+
+    private static <T> T waitFor(Future<T> response) throws IOException {
+        try {
+            return response.get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        } catch (ExecutionException error) {
+            throw error.getCause() instanceof IOException cause ? cause : new IOException(error.getCause());
+        } catch (TimeoutException error) {
+            response.cancel(true);
+            throw new HttpTimeoutException("request timed out");
+        } catch (InterruptedException interrupted) {
+            Thread.currentThread().interrupt();
+            throw new IOException(interrupted);
+        }
+    }
+
+    private HttpRequest.Builder request(String method, String path, Map<String, ?> body) throws IOException {
+        String text = body == null ? "" : JsonWriter.standard().writeToString(body);
+        HttpRequest.Builder request =
+                HttpRequest.newBuilder(address.resolve(path)).method(method, HttpRequest.BodyPublishers.ofString(text));
+        String token = token();
+        return token.isEmpty() ? request : request.header("Authorization", "Bearer " + token);
     }
 
     private String token() throws IOException {
