@@ -8,7 +8,7 @@ export { TidingsError, type ErrorCode } from "./errors.js";
 export { setLogger, type Logger, type LogLevel } from "./log.js";
 export { Member, type Answering, type QueryOptions } from "./member.js";
 export { CONNECT_TIMEOUT, isRepeatable, serviceNames, type NameOptions, type ServiceNames } from "./names.js";
-export { Registration, type CheckOptions } from "./registration.js";
+export { Registration, type CheckOptions, type RegisterOptions } from "./registration.js";
 export { serve, type ServeOptions } from "./serve.js";
 export { Pick, Service, type Balancer, type ServiceOptions } from "./service.js";
 export { generateKey, type Settings } from "./settings.js";

@@ -2,8 +2,8 @@
 
 import { log, readLog } from "./log.js";
 import { clearTimeout, setTimeout } from "./main-context.js";
-import { call, root, seconds, type NativeObject, type Task } from "./native.js";
-import { DRAIN_TIMEOUT, Registration, type CheckOptions } from "./registration.js";
+import { call, checkedOptions, root, seconds, type NativeObject, type Task } from "./native.js";
+import { DRAIN_TIMEOUT, register, type RegisterOptions, type Registration } from "./registration.js";
 import { Service, type ServiceOptions } from "./service.js";
 import { effective, variables, type Settings } from "./settings.js";
 import { Stream } from "./stream.js";
@@ -82,22 +82,8 @@ export class Member {
   }
 
   /** Offers an instance of a service to all members. With a `check`, it gets no call until that has passed. */
-  async register(
-    service: string,
-    port: number,
-    options: types.InstanceFields & CheckOptions = {},
-  ): Promise<Registration> {
-    if (!options?.check) return new Registration(await run(this.#native, "register", [service, port, options]));
-    const { check, checkEvery, checkTimeout, ...fields } = options;
-    if (["passing", "warning"].includes(fields.status ?? "passing")) fields.status = "starting";
-    const instance = await this.register(service, port, fields);
-    try {
-      instance.setCheck(check, { every: checkEvery, timeout: checkTimeout });
-    } catch (error) {
-      await instance.withdraw();
-      throw error;
-    }
-    return instance;
+  register(service: string, port: number, options: RegisterOptions = {}): Promise<Registration> {
+    return register(this.#native, service, port, options ?? {});
   }
 
   /** A service to look up, watch and call. It need not be known yet. */
@@ -183,7 +169,8 @@ export class Member {
    *
    * The server must accept calls until then. Afterwards close it, wait for its open requests, and leave.
    */
-  async drain({ timeout = DRAIN_TIMEOUT, signal }: { timeout?: number } & types.Abortable = {}): Promise<void> {
+  async drain(options: { timeout?: number } & types.Abortable = {}): Promise<void> {
+    const { timeout = DRAIN_TIMEOUT, signal } = checkedOptions("drain", options);
     await run(this.#native, "drain", [seconds(timeout)], { signal });
   }
 

@@ -49,3 +49,9 @@ export function call<Result>(object: NativeObject, method: string, ...values: un
 export function seconds(milliseconds: number | undefined): unknown {
   return typeof milliseconds === "number" ? milliseconds / 1000 : milliseconds;
 }
+
+/** @internal Destructuring would take a number for an object without options. */
+export function checkedOptions<Options>(method: string, options: Options, example = "{ timeout: 5000 }"): Options {
+  if (typeof options === "object" && options !== null) return options;
+  throw new TypeError(`the options of ${method} are an object, such as ${example}, not ${String(options)}`);
+}

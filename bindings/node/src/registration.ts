@@ -1,6 +1,6 @@
 // Changes an instance of this member.
 
-import { call, seconds, type NativeObject } from "./native.js";
+import { call, checkedOptions, seconds, type NativeObject } from "./native.js";
 import { Stream } from "./stream.js";
 import type { Abortable, InstanceFields } from "./types.js";
 import { run } from "./waiting.js";
@@ -14,8 +14,44 @@ export interface CheckOptions {
   checkTimeout?: number;
 }
 
+/** All that `register` and `serve` take for an instance. */
+export interface RegisterOptions extends InstanceFields, CheckOptions {}
+
 /** @internal */
 export const DRAIN_TIMEOUT = 20_000;
+
+/** @internal `listensOn` is the address of a server's listener. A host in the options replaces it. */
+export async function register(
+  member: NativeObject,
+  service: string,
+  port: number,
+  options: RegisterOptions,
+  listensOn?: string | null,
+): Promise<Registration> {
+  const { check, checkEvery, checkTimeout, ...fields } = checkedOptions("register", options, '{ tags: ["primary"] }');
+  const hasCheck = check !== undefined && check !== null;
+  if (hasCheck) requireFunction(check);
+  else if ((checkEvery ?? checkTimeout) !== undefined && !("check" in options)) {
+    throw new TypeError("checkEvery and checkTimeout need a check");
+  }
+  if (hasCheck && ["passing", "warning"].includes(fields.status ?? "passing")) fields.status = "starting";
+  const values = [service, port, fields, fields.host ? null : listensOn];
+  const instance = new Registration(await run(member, "register", values));
+  try {
+    if (hasCheck) instance.setCheck(check, { every: checkEvery, timeout: checkTimeout });
+  } catch (error) {
+    await instance.withdraw();
+    throw error;
+  }
+  return instance;
+}
+
+/** @internal */
+export function requireFunction(check: unknown): void {
+  if (typeof check !== "function") {
+    throw new TypeError(`check must be a function, such as () => database.ping(), not a ${typeof check}`);
+  }
+}
 
 /** An instance of this member. It stays until it is withdrawn, or the member leaves. */
 export class Registration {
@@ -26,6 +62,11 @@ export class Registration {
   constructor(native: NativeObject) {
     this.#native = native;
     this.id = call(native, "id");
+  }
+
+  /** @internal */
+  get native(): NativeObject {
+    return this.#native;
   }
 
   /** Replaces these fields of the instance. */
@@ -39,13 +80,16 @@ export class Registration {
    * The instance is critical while the check throws, returns `false` or takes too long. The check's signal ends a run
    * that is no longer waited for.
    */
-  setCheck(check: Check, { every, timeout }: { every?: number; timeout?: number } = {}): void {
+  setCheck(check: Check, options: { every?: number; timeout?: number } = {}): void {
+    requireFunction(check);
+    const { every, timeout } = checkedOptions("setCheck", options, "{ every: 5000 }");
     const runs = call<NativeObject>(this.#native, "set_check", seconds(every), seconds(timeout));
     void runChecks(new Stream(runs, { isBackground: true }), check);
   }
 
   /** Takes this instance out of service, and resolves when callers send it no more calls. */
-  async drain({ timeout = DRAIN_TIMEOUT, signal }: { timeout?: number } & Abortable = {}): Promise<void> {
+  async drain(options: { timeout?: number } & Abortable = {}): Promise<void> {
+    const { timeout = DRAIN_TIMEOUT, signal } = checkedOptions("drain", options);
     await run(this.#native, "drain", [seconds(timeout)], { signal });
   }
 

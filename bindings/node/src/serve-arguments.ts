@@ -5,13 +5,19 @@ import { Server } from "node:net";
 
 import { TidingsError } from "./errors.js";
 import type { Member } from "./member.js";
+import { checkedOptions } from "./native.js";
+import { requireFunction } from "./registration.js";
 import type { ServeOptions } from "./serve.js";
 
 /** The longest time that a timer of Node.js can wait. */
 const TIMEOUT_MAX = 2 ** 31 - 1;
 
-const OPTIONS = ["port", "timeout", "endsAt", "signal", "onRegistered", "onDraining"];
-const FIELDS = "id host status weight version tags meta ports namespace group zone protocol".split(" ");
+/** The compiler requires each option here, also those of `register`. */
+const OPTIONS = Object.keys({
+  ...{ port: true, timeout: true, endsAt: true, signal: true, onRegistered: true, onDraining: true },
+  ...{ id: true, host: true, status: true, weight: true, version: true, tags: true, meta: true, ports: true },
+  ...{ namespace: true, group: true, zone: true, protocol: true, check: true, checkEvery: true, checkTimeout: true },
+} satisfies Record<keyof ServeOptions, true>);
 
 export function checkArguments(member: Member, server: unknown, options: ServeOptions): void {
   if (!member?.native) throw new TypeError('serve needs a member first: pass the result of "await Member.start()"');
@@ -22,10 +28,10 @@ export function checkArguments(member: Member, server: unknown, options: ServeOp
 }
 
 function checkOptions(options: ServeOptions): void {
-  if (typeof options !== "object") throw new TypeError("the options of serve are an object, such as { timeout: 5000 }");
-  const known = [...OPTIONS, ...FIELDS];
-  const [unknown] = Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name)) ?? [];
-  if (unknown) throw new TypeError(`serve has no option ${JSON.stringify(unknown)}; it has ${known.join(", ")}`);
+  const given = Object.entries(checkedOptions("serve", options));
+  const [unknown] = given.find(([name, value]) => value !== undefined && !OPTIONS.includes(name)) ?? [];
+  if (unknown) throw new TypeError(`serve has no option ${JSON.stringify(unknown)}; it has ${OPTIONS.join(", ")}`);
+  if (options.check) requireFunction(options.check);
   const { timeout = 0, endsAt = [] } = options;
   if (typeof timeout !== "number") throw new TypeError("timeout must be a number of milliseconds, such as 20000");
   if (!(timeout >= 0 && timeout <= TIMEOUT_MAX)) {

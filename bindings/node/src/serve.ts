@@ -8,24 +8,24 @@ import { log } from "./log.js";
 import { clearTimeout, setTimeout } from "./main-context.js";
 import type { Member } from "./member.js";
 import { call, type NativeObject } from "./native.js";
-import { DRAIN_TIMEOUT, Registration } from "./registration.js";
+import { DRAIN_TIMEOUT, register, type RegisterOptions, type Registration } from "./registration.js";
 import { checkArguments } from "./serve-arguments.js";
 import { ServedServer } from "./served-server.js";
 import { ServedWorkers } from "./served-workers.js";
-import type { Abortable, InstanceFields } from "./types.js";
+import type { Abortable } from "./types.js";
 import { endsWithin, run } from "./waiting.js";
 
 /** A server that does not listen by then gets a warning. */
 const LISTENS_WITHIN = 10_000;
 
-export interface ServeOptions extends InstanceFields, Abortable {
+export interface ServeOptions extends RegisterOptions, Abortable {
   /** The port to register; by default the first on which the server or a worker listens. */
   port?: number;
   /** The limit for the drain, and again for the open requests; 20 s by default. */
   timeout?: number;
   /** The signals of the process that end the server; SIGTERM and SIGINT by default. `signal` ends it too. */
   endsAt?: readonly NodeJS.Signals[];
-  /** Gets the instance once it is registered, for example to give it a health check. */
+  /** Gets the instance once it is registered, for example to change it later. */
   onRegistered?: (registration: Registration) => void;
   /** Runs when the server stops accepting. End WebSockets and other long connections here. It may be async. */
   onDraining?: () => unknown;
@@ -81,10 +81,11 @@ export async function serve(
       throw new TidingsError("invalid", "the server listens on no TCP port; give it one, so that members can call it");
     }
     endsAt.forEach((name) => process.on(name, end));
-    const values = [service, port ?? bound.port, fields, fields.host ? null : bound.address];
-    const instance = await run<NativeObject>(member.native, "register", values);
-    const registration = new Registration(instance);
-    if (served instanceof ServedWorkers) registration.setCheck(() => ends.aborted || served.hasWorker());
+    const { check } = fields;
+    const hasWorker = (): boolean => ends.aborted || !(served instanceof ServedWorkers) || served.hasWorker();
+    if (check) fields.check = (signal) => hasWorker() && check(signal);
+    const registration = await register(member.native, service, port ?? bound.port, fields, bound.address);
+    if (!check && served instanceof ServedWorkers) registration.setCheck(hasWorker);
     onRegistered?.(registration);
     let isEnding = await endsBefore(served.closedByProgram, member, ends);
     served.announceEnd();
@@ -95,7 +96,7 @@ export async function serve(
       isEnding = await endsBefore(served.closed, member, ends);
     }
     if (isEnding && member.isRunning) await member.drain({ timeout });
-    isAddressShared = call(instance, "is_address_shared");
+    isAddressShared = call(registration.native, "is_address_shared");
   } finally {
     end();
     // From here on, a further signal ends the process at once.

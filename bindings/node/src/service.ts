@@ -2,7 +2,7 @@
 
 import { callWithRetries, type Attempt, type RetryOptions } from "./calls.js";
 import { warnOfUnknown } from "./log.js";
-import { call, seconds, type NativeObject } from "./native.js";
+import { call, checkedOptions, seconds, type NativeObject } from "./native.js";
 import { Stream } from "./stream.js";
 import type { Abortable, Data, Instance, Outcome } from "./types.js";
 import { run } from "./waiting.js";
@@ -103,7 +103,8 @@ export class Service {
   }
 
   /** Waits until there are healthy instances. Fails with `no_instance` after the timeout, 10 s by default. */
-  discover({ timeout = DISCOVER_TIMEOUT, signal }: { timeout?: number } & Abortable = {}): Promise<Instance[]> {
+  async discover(options: { timeout?: number } & Abortable = {}): Promise<Instance[]> {
+    const { timeout = DISCOVER_TIMEOUT, signal } = checkedOptions("discover", options);
     return run(this.native, "discover", [seconds(timeout)], { signal });
   }
 

@@ -125,3 +125,23 @@ test("a wrong argument says what to pass", async (t) => {
   await assert.rejects(serve(a, "web", net.createServer(), { timeout: "5s" }), /milliseconds/);
   await assert.rejects(serve(a, "web", net.createServer(), { onDrain() {} }), /no option "onDrain".*onDraining/);
 });
+
+test("a server takes the check of register, and gets no call before it has passed", async (t) => {
+  const a = await member(t, "a");
+  let isReady = false;
+  const { end, ended } = await serving(a, http.createServer(), { check: () => isReady, checkEvery: 20 });
+  assert.deepEqual(healthy(a, "web"), []);
+  isReady = true;
+  await eventually("it gets calls", () => healthy(a, "web").length === 1);
+  await Promise.all([end(), ended]);
+});
+
+test("a wrong argument is an error that names it", async (t) => {
+  const a = await member(t, "a");
+  await assert.rejects(a.service("web").discover(500), /the options of discover/);
+  await assert.rejects(a.drain(500), /the options of drain/);
+  await assert.rejects(a.register("web", 80, { check: "/health" }), /check must be a function/);
+  await assert.rejects(a.register("web", 80, { checkEvery: 500 }), /need a check/);
+  await assert.rejects(serve(a, "web", http.createServer(), { check: "/health" }), /check must be a function/);
+  await a.register("web", 80, { check: undefined, checkEvery: 5000 });
+});

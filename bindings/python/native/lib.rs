@@ -28,7 +28,7 @@ impl Object {
     #[pyo3(signature = (method, *arguments))]
     fn call(&self, method: &str, arguments: &Bound<'_, PyTuple>) -> PyResult<Py<PyAny>> {
         let py = arguments.py();
-        let arguments = arguments.iter().map(|one| from_python(&one, 0)).collect::<PyResult<_>>()?;
+        let arguments = arguments.iter().map(|one| from_python(&one, "an argument", 0)).collect::<PyResult<_>>()?;
         to_python(py, self.0.call(method, arguments).map_err(|error| raised(py, error))?)
     }
 }
@@ -94,7 +94,8 @@ fn raised(py: Python<'_>, error: Error) -> PyErr {
     made.map_or_else(|_| PyRuntimeError::new_err(error.message), PyErr::from_value)
 }
 
-fn from_python(value: &Bound<'_, PyAny>, depth: usize) -> PyResult<Value> {
+/// `name` is that of the value in an error.
+fn from_python(value: &Bound<'_, PyAny>, name: &str, depth: usize) -> PyResult<Value> {
     let py = value.py();
     let is_list = || {
         value.is_instance_of::<PyList>()
@@ -113,21 +114,23 @@ fn from_python(value: &Bound<'_, PyAny>, depth: usize) -> PyResult<Value> {
     } else if let Ok(bytes) = value.cast::<PyBytes>() {
         Value::Bytes(bytes.as_bytes().to_vec().into())
     } else if value.is_instance_of::<PyByteArray>() || value.is_instance_of::<PyMemoryView>() {
-        from_python(&py.get_type::<PyBytes>().call1((value,))?, depth)?
+        from_python(&py.get_type::<PyBytes>().call1((value,))?, name, depth)?
     } else if depth >= Value::DEPTH_MAX {
         return Err(raised(py, ErrorKind::Type.with("an argument is nested too deeply; give data as bytes or text")));
     } else if is_list() {
-        Value::List(value.try_iter()?.map(|item| from_python(&item?, depth + 1)).collect::<PyResult<_>>()?)
+        Value::List(value.try_iter()?.map(|item| from_python(&item?, name, depth + 1)).collect::<PyResult<_>>()?)
     } else if let Ok(mapping) = value.cast::<PyMapping>() {
         let entry = |key: PyResult<Bound<'_, PyAny>>| {
             let key = key?;
-            Ok((key.extract()?, from_python(&mapping.get_item(&key)?, depth + 1)?))
+            let name: String = key.extract()?;
+            let value = from_python(&mapping.get_item(&key)?, &name, depth + 1)?;
+            Ok((name, value))
         };
         Value::Map(mapping.try_iter()?.map(entry).collect::<PyResult<_>>()?)
     } else if let Ok(path) = value.call_method0(intern!(py, "__fspath__")) {
-        from_python(&path, depth + 1)?
+        from_python(&path, name, depth + 1)?
     } else {
-        let text = format!("an argument has the type {}; give bytes, text or a number", value.get_type().name()?);
+        let text = format!("{name} has the type {}; give bytes, text or a number", value.get_type().name()?);
         return Err(raised(py, ErrorKind::Type.with(text)));
     })
 }

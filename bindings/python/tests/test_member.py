@@ -52,6 +52,17 @@ class PlainCalls(WithMembers):
             eventually("it is logged", lambda: "OSError: no database" in str(log.output))
         eventually("it is critical", lambda: not healthy(self.a, "web"))
 
+    def test_a_wrong_argument_is_named(self):
+        self.assertRaisesRegex(TypeError, "check must be a function", self.a.register, "web", 80, check="/health")
+        self.assertRaisesRegex(TypeError, "version has the type", self.a.register, "web", 80, version=print)
+
+    def test_the_log_says_when_a_check_has_stopped_running(self):
+        released = threading.Event()
+        self.addCleanup(released.set)
+        with self.assertLogs("tidings") as log:
+            self.a.register("web", 80, check=released.wait, check_every=0.02, check_timeout=0.02)
+            eventually("it is logged", lambda: any("has stopped running" in line for line in log.output))
+
     def test_members_and_their_events(self):
         events = self.a.events()
         self.member("b").leave()

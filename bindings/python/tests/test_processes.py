@@ -124,6 +124,24 @@ class Processes(WithMembers):
         self.assertEqual((response.json(), response.headers["connection"]), (True, "close"))
         server.communicate(timeout=PATIENCE)
 
+    def test_a_server_of_uvicorn_takes_the_check_of_register(self):
+        code = """if True:
+            import fastapi, tidings, tidings.uvicorn, uvicorn
+            member = tidings.AsyncMember()
+            config = uvicorn.Config(fastapi.FastAPI(), port=0)
+            tidings.uvicorn.Server(config, member, "web", check=lambda: member.values("ready") != []).run()
+        """
+        self.program("-c", code)
+
+        def why_none():
+            with self.assertRaises(tidings.NoInstanceError) as raised:
+                self.a.service("web").lookup()
+            return str(raised.exception)
+
+        eventually("it is starting", lambda: "starting" in why_none())
+        self.a.set_value("ready", "1")
+        self.a.discover("web", PATIENCE)
+
     def test_gunicorn_is_listed_once_and_each_worker_has_a_member(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "worker.py").write_text(WORKER)

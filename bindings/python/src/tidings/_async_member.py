@@ -12,14 +12,14 @@ from tidings._base_member import (
     BaseMember,
     fail_query,
     failure_of_check,
-    starting,
+    require_function,
 )
 from tidings._errors import describe, unless_forked
 from tidings._native import Object
 from tidings._process import process
 from tidings._service import Service
 from tidings._stream import Stream
-from tidings._types import Answer, Data, Instance, InstanceChanges, InstanceFields, Query
+from tidings._types import Answer, Data, Instance, InstanceChanges, Query, RegisterOptions
 from tidings._waiting import in_background, wait_async
 
 _Handler = Callable[[Query], Awaitable[Data | None] | Data | None]
@@ -44,6 +44,7 @@ class AsyncRegistration:
         The instance is critical while the check raises an exception, returns `False` or takes too long. Like a handler,
         it must not block the loop: give a blocking function as `lambda: asyncio.to_thread(function)`.
         """
+        require_function(check)
         asyncio.get_running_loop()  # Outside a loop, fail before the check is set.
         in_background(_run_checks(Stream(self._native.call("set_check", every, timeout)), check))
 
@@ -77,22 +78,17 @@ class AsyncMember(BaseMember):
                 in_background(wait_async(self._native.call("watch_loop")))
         return self
 
-    async def register(
-        self,
-        service: str,
-        port: int,
-        *,
-        check: Callable[[], object] | None = None,
-        check_every: float | None = None,
-        check_timeout: float | None = None,
-        **fields: Unpack[InstanceFields],
-    ) -> AsyncRegistration:
+    async def register(self, service: str, port: int, **options: Unpack[RegisterOptions]) -> AsyncRegistration:
         """Offers an instance of a service to all members. With a `check`, it gets no call until that has passed."""
-        stated = starting(fields) if check else fields
-        instance = AsyncRegistration(await wait_async(self._native.call("register", service, port, stated)))
-        if check:
+        return await self._register(service, port, options)
+
+    async def _register(
+        self, service: str, port: int, options: RegisterOptions, listens_on: str | None = None
+    ) -> AsyncRegistration:
+        instance = AsyncRegistration(await wait_async(self._begin_register(service, port, options, listens_on)))
+        if (check := options.get("check")) is not None:
             try:
-                instance.set_check(check, every=check_every, timeout=check_timeout)
+                instance.set_check(check, every=options.get("check_every"), timeout=options.get("check_timeout"))
             except BaseException:
                 await instance.withdraw()
                 raise

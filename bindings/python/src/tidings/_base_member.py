@@ -5,14 +5,26 @@ import inspect
 import os
 import threading
 from collections.abc import Mapping, Sequence
-from typing import Self, Unpack
+from typing import Self, Unpack, cast
 
 from tidings._errors import StoppedError, describe, unless_forked
 from tidings._native import Object, Task
 from tidings._process import logger, process
 from tidings._service import Service
 from tidings._stream import Stream
-from tidings._types import InstanceFields, MemberEvent, MemberInfo, MemberValue, Message, Missed, Query, ServiceOptions
+from tidings._types import (
+    InstanceFields,
+    MemberEvent,
+    MemberInfo,
+    MemberValue,
+    Message,
+    Missed,
+    Query,
+    RegisterOptions,
+    ServiceOptions,
+)
+
+_CHECK_OPTIONS = RegisterOptions.__optional_keys__ - InstanceFields.__optional_keys__
 
 DRAIN_TIMEOUT = 20.0
 DISCOVER_TIMEOUT = 10.0
@@ -81,9 +93,13 @@ class BaseMember:
     def _note_leave(self) -> None:
         process().members.discard(self._native)
 
-    def _register_server(self, service: str, bound: tuple[str, int], fields: InstanceFields) -> Task:
-        """A host that the user has stated replaces that of the listener."""
-        task: Task = self._native.call("register", service, bound[1], fields, None if "host" in fields else bound[0])
+    def _begin_register(self, service: str, port: int, options: RegisterOptions, listens_on: str | None = None) -> Task:
+        """Registers without the check. A host that the user has stated replaces that of the listener."""
+        fields = cast("InstanceFields", {name: value for name, value in options.items() if name not in _CHECK_OPTIONS})
+        if (check := options.get("check")) is not None:
+            require_function(check)
+            fields = starting(fields)
+        task: Task = self._native.call("register", service, port, fields, None if "host" in fields else listens_on)
         return task
 
     def _service(self, service: str | Service) -> Object:
@@ -172,6 +188,11 @@ def generate_key() -> str:
 def fail_query(reply: Object, topic: str, error: Exception) -> None:
     logger.warning("the handler of %r has failed", topic, exc_info=error)
     reply.call("fail", describe(error))
+
+
+def require_function(check: object) -> None:
+    if not callable(check):
+        raise TypeError(f"check must be a function, such as database.ping, not {type(check).__name__}")
 
 
 def starting(fields: InstanceFields) -> InstanceFields:

@@ -13,16 +13,16 @@ from tidings._base_member import (
     BaseMember,
     fail_query,
     failure_of_check,
-    starting,
+    require_function,
 )
 from tidings._errors import describe, unless_forked
 from tidings._native import Object
-from tidings._process import process
+from tidings._process import logger, process
 from tidings._runner import LATE_RUNS_MAX, Runner
 from tidings._service import Service
 from tidings._stream import Stream
 from tidings._threads import on_thread
-from tidings._types import Answer, Data, Instance, InstanceChanges, InstanceFields, Query
+from tidings._types import Answer, Data, Instance, InstanceChanges, Query, RegisterOptions
 from tidings._waiting import holding, wait
 
 # The member asks for a run of a check only when the last one is over or late. This is for its thread to say so.
@@ -48,6 +48,7 @@ class Registration:
         The instance is critical while the check raises an exception, returns `False` or takes too long. Up to eight
         late runs hold up no later one.
         """
+        require_function(check)
         _refuse_coroutines(check)
         on_thread("check", _run_checks, Stream(self._native.call("set_check", every, timeout)), check)
 
@@ -77,22 +78,12 @@ class Member(BaseMember):
                 self._note_start(wait(process().begin_start(self._settings, has_event_loop=False)))
         return self
 
-    def register(
-        self,
-        service: str,
-        port: int,
-        *,
-        check: Callable[[], object] | None = None,
-        check_every: float | None = None,
-        check_timeout: float | None = None,
-        **fields: Unpack[InstanceFields],
-    ) -> Registration:
+    def register(self, service: str, port: int, **options: Unpack[RegisterOptions]) -> Registration:
         """Offers an instance of a service to all members. With a `check`, it gets no call until that has passed."""
-        stated = starting(fields) if check else fields
-        instance = Registration(wait(self._native.call("register", service, port, stated)))
-        if check:
+        instance = Registration(wait(self._begin_register(service, port, options)))
+        if (check := options.get("check")) is not None:
             try:
-                instance.set_check(check, every=check_every, timeout=check_timeout)
+                instance.set_check(check, every=options.get("check_every"), timeout=options.get("check_timeout"))
             except BaseException:
                 instance.withdraw()
                 raise
@@ -180,9 +171,14 @@ def _run_checks(runs: Stream[Object], check: Callable[[], object]) -> None:
             run.call("finish", describe(error))
 
     with unless_forked(), contextlib.closing(Runner("check")) as runner:
+        has_begun = True
         for run in runs:
-            if not runner.begin(functools.partial(make, run), _CHECK_ENDS_WITHIN):
-                run.call("finish", f"over {LATE_RUNS_MAX} earlier runs have not ended; give the check its own timeout")
+            was_running, has_begun = has_begun, runner.begin(functools.partial(make, run), _CHECK_ENDS_WITHIN)
+            if not has_begun:
+                why = f"over {LATE_RUNS_MAX} earlier runs have not ended; give the check its own timeout"
+                run.call("finish", why)
+                if was_running:
+                    logger.warning("the health check has stopped running, and its instance is critical: %s", why)
 
 
 def _answer_all(queries: Stream[tuple[Query, Object]], handler: Callable[[Query], Data | None]) -> None:

@@ -1,7 +1,7 @@
 """The data that a member gives to its program. The native module makes these by their names."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypedDict
 
@@ -52,6 +52,14 @@ class ServiceOptions(TypedDict, total=False):
     attempt_timeout: float | None
     retries: int | None
     only_owner: bool
+
+
+class RegisterOptions(InstanceFields, total=False):
+    """All that a registration takes. With a `check`, the instance gets no call until that has passed."""
+
+    check: Callable[[], object] | None
+    check_every: float | None
+    check_timeout: float | None
 
 
 class InstanceChanges(InstanceFields, total=False):

@@ -6,11 +6,11 @@ from typing import Unpack
 
 import uvicorn
 
-from tidings._async_member import AsyncMember, AsyncRegistration
-from tidings._base_member import DRAIN_TIMEOUT
+from tidings._async_member import AsyncMember
+from tidings._base_member import DRAIN_TIMEOUT, require_function
 from tidings._errors import InvalidError
 from tidings._native import Object
-from tidings._types import InstanceFields
+from tidings._types import RegisterOptions
 from tidings._uvicorn_connections import announce_end, leave_shared_port
 from tidings._waiting import in_background, wait_async
 
@@ -33,12 +33,17 @@ class Server(uvicorn.Server):
         service: str,
         *,
         drain_timeout: float = DRAIN_TIMEOUT,
-        **fields: Unpack[InstanceFields],
+        **options: Unpack[RegisterOptions],
     ) -> None:
         if not isinstance(config, uvicorn.Config):
             raise TypeError(f"pass uvicorn.Config(app, ...) first, not {type(config).__name__}")
         if not isinstance(member, AsyncMember):
             raise TypeError(f"pass a tidings.AsyncMember() as the member, not {type(member).__name__}")
+        if unknown := options.keys() - RegisterOptions.__optional_keys__:
+            known = ", ".join(sorted(RegisterOptions.__optional_keys__))
+            raise TypeError(f"Server has no option {min(unknown)!r}; it has drain_timeout, {known}")
+        if (check := options.get("check")) is not None:
+            require_function(check)
         if config.uds or config.workers > 1 or config.reload:
             raise InvalidError(
                 "this server is one process on a TCP port: leave out uds, workers and reload, "
@@ -48,7 +53,7 @@ class Server(uvicorn.Server):
         self._member = member
         self._service = service
         self._drain_timeout = drain_timeout
-        self._fields = fields
+        self._options = options
         self._open: Object | None = None
 
     def run(self, sockets: list[socket.socket] | None = None) -> None:
@@ -62,8 +67,7 @@ class Server(uvicorn.Server):
         await super().startup(sockets)
         if self.started:
             host, port = self.servers[0].sockets[0].getsockname()[:2]
-            registering = self._member._register_server(self._service, (host, port), self._fields)
-            self.registration = AsyncRegistration(await wait_async(registering))
+            self.registration = await self._member._register(self._service, port, self._options, host)
             self._open = self._member._native.call("server")
             in_background(self._end_when_drained())
 

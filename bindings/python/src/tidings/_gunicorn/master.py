@@ -95,7 +95,8 @@ class Master:
         fields = self._stated_fields().copy()
         if not self._is_serving:
             fields["status"] = "starting"
-        instance = Registration(wait(member._register_server(self._offer.service, self._bound, fields)))
+        host, port = self._bound
+        instance = Registration(wait(member._begin_register(self._offer.service, port, {**fields}, host)))
         self._arbiter.log.info("tidings: %s has registered %s", member.name, instance.id)
         if self._is_serving:
             self._add_check(member, instance)
