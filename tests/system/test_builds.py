@@ -9,6 +9,29 @@ import pytest
 from harness.commands import run
 from harness.packages import ROOT
 
+OWN_TLS_MANIFEST = """
+bin = [{{ name = "own-tls", path = "main.rs" }}]
+package = {{ name = "own-tls", edition = "2024" }}
+profile.dev.debug = false
+
+[dependencies]
+rustls = "0.23"
+tidings = {{ path = "{library}", default-features = false, features = ["aws-lc-rs", "http", "test-cluster"] }}
+tokio = {{ version = "1", features = ["full"] }}
+"""
+
+OWN_TLS_PROGRAM = """
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let _own = rustls::ClientConfig::builder();
+    let cluster = tidings::test_cluster::TestCluster::start(["a", "b"]).await?;
+    let _web = cluster.member("a").register(tidings::Instance::on_port("web", 80)?).await?;
+    cluster.settle().await?;
+    cluster.member("b").lookup("web")?;
+    Ok(())
+}
+"""
+
 
 def features_of(folder):
     manifest = tomllib.loads((ROOT / folder / "Cargo.toml").read_text())
@@ -18,7 +41,17 @@ def features_of(folder):
 @pytest.mark.step("features")
 @pytest.mark.parametrize(("package", "feature"), features_of("crates/tidings") + features_of("."))
 def test_a_package_compiles_with_at_most_one_feature(package, feature):
-    run("cargo", "check", "--locked", "--quiet", "--package", package, "--no-default-features", "--features", feature)
+    needs_provider = package == "tidings" and feature != "aws-lc-rs"
+    features = f"ring,{feature}" if needs_provider else feature
+    run("cargo", "check", "--locked", "--quiet", "--package", package, "--no-default-features", "--features", features)
+
+
+@pytest.mark.step("features")
+def test_a_program_with_the_default_provider_of_rustls_runs_with_a_member(tmp_path):
+    (tmp_path / "Cargo.toml").write_text(OWN_TLS_MANIFEST.format(library=ROOT / "crates/tidings"))
+    (tmp_path / "main.rs").write_text(OWN_TLS_PROGRAM)
+    target = os.environ.get("CARGO_TARGET_DIR", ROOT / "target")
+    run("cargo", "run", "--quiet", cwd=tmp_path, CARGO_TARGET_DIR=Path(target, "own-tls").resolve())
 
 
 @pytest.mark.step("rustdoc")

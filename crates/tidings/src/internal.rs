@@ -105,5 +105,5 @@ pub mod signals {
 
 /// Certificates and private keys.
 pub mod tls {
-    pub use crate::trust::tls::{ClusterTls, Https, PemError, certificates, https, private_key, ring_algorithms};
+    pub use crate::trust::tls::{ClusterTls, Https, PemError, all_algorithms, certificates, https, private_key};
 }

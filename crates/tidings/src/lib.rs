@@ -148,13 +148,16 @@
 //! | find members through SRV records | [`Builder::join`], with the feature `srv` |
 //! | understand the whole | the [`guide`] |
 //!
-//! All features are off by default. The types on this page are enough for most programs. The rare ones are in
+//! Only the feature `ring` is on by default. The types on this page are enough for most programs. The rare ones are in
 //! [`registry`] (errors, cluster keys, protocol settings) and [`select`] (balancers, ejection, hedging).
 
 #![cfg_attr(
     not(all(feature = "reqwest", feature = "simulation", feature = "tonic", feature = "test-cluster")),
     allow(rustdoc::broken_intra_doc_links, reason = "the first page also names what the features add")
 )]
+
+#[cfg(not(any(feature = "ring", feature = "aws-lc-rs")))]
+compile_error!("tidings needs one of its features `ring` and `aws-lc-rs`");
 
 pub mod blocking;
 mod callers;

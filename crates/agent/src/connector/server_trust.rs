@@ -6,7 +6,7 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_t
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use tidings::internal::tls::ring_algorithms;
+use tidings::internal::tls::all_algorithms;
 
 #[derive(Debug)]
 pub(super) struct ServerTrust {
@@ -25,7 +25,7 @@ impl ServerTrust {
     }
 
     pub(super) fn of_roots(roots: RootCertStore) -> Self {
-        Self { roots, named: Vec::new(), algorithms: ring_algorithms().signature_verification_algorithms }
+        Self { roots, named: Vec::new(), algorithms: all_algorithms().signature_verification_algorithms }
     }
 }
 

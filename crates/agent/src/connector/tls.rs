@@ -14,7 +14,7 @@ use tidings::internal::tls::{PemError, certificates, private_key};
 use super::any_certificate::AnyCertificate;
 use super::is_resource_shortage;
 use super::server_trust::{ServerTrust, webpki_cause};
-use tidings::internal::tls::ring_algorithms;
+use tidings::internal::tls::all_algorithms;
 
 /// The keys that ring can use.
 const KEY_KINDS: &str = "RSA of 2,048 to 4,096 bits, P-256, P-384 or Ed25519";
@@ -103,12 +103,12 @@ pub fn handshake_advice(error: &io::Error) -> String {
 
 /// Accepts every server.
 pub fn unverified_config() -> ClientConfig {
-    let any = Arc::new(AnyCertificate(Arc::new(ring_algorithms())));
+    let any = Arc::new(AnyCertificate(Arc::new(all_algorithms())));
     config_builder().dangerous().with_custom_certificate_verifier(any).with_no_client_auth()
 }
 
 fn config_builder() -> ConfigBuilder<ClientConfig, WantsVerifier> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(ring_algorithms()));
+    let builder = ClientConfig::builder_with_provider(Arc::new(all_algorithms()));
     builder.with_safe_default_protocol_versions().expect("ring has cipher suites for the default versions")
 }
 
@@ -120,7 +120,7 @@ fn client_identity(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 ) -> Result<Arc<SingleCertAndKey>, rustls::Error> {
-    let identity = CertifiedKey::new(chain, ring_algorithms().key_provider.load_private_key(key)?);
+    let identity = CertifiedKey::new(chain, all_algorithms().key_provider.load_private_key(key)?);
     match identity.keys_match() {
         Ok(()) | Err(rustls::Error::InconsistentKeys(InconsistentKeys::Unknown)) => {}
         // rustls cannot read a certificate of version 1, as `openssl x509 -req` makes it, but the server can.

@@ -173,7 +173,7 @@ fn connector(tls: Option<(ServerName<'static>, ClientConfig)>, is_http2: bool) -
 
 /// The connector needs a TLS configuration even for connections without TLS. This configuration trusts no certificate.
 fn no_tls() -> ClientConfig {
-    ClientConfig::builder_with_provider(Arc::new(crate::trust::tls::ring_algorithms()))
+    ClientConfig::builder_with_provider(Arc::new(crate::trust::tls::all_algorithms()))
         .with_safe_default_protocol_versions()
         .expect("ring can do the default versions")
         .with_root_certificates(RootCertStore::empty())

@@ -18,7 +18,11 @@ use rustls::client::danger::HandshakeSignatureValid;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::client::verify_server_name;
 use rustls::client::{ResolvesClientCert, Resumption, WebPkiServerVerifier};
-use rustls::crypto::{CryptoProvider, ring as ring_provider};
+use rustls::crypto::CryptoProvider;
+#[cfg(not(feature = "ring"))]
+use rustls::crypto::aws_lc_rs as algorithms;
+#[cfg(feature = "ring")]
+use rustls::crypto::ring as algorithms;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -506,7 +510,7 @@ pub struct Https {
 pub fn https(certificate: &Path, key: &Path, client_authority: Option<&Path>) -> Result<Https, PemError> {
     let chain = certificates(certificate, "certificate")?;
     let private = private_key(key)?;
-    let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(ring_algorithms()))
+    let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(all_algorithms()))
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsError::from)?
         .with_client_cert_verifier(client_verifier(client_authority)?)
@@ -524,7 +528,7 @@ fn client_verifier(authority: Option<&Path>) -> Result<Arc<dyn ClientCertVerifie
     for certificate in certificates(path, "certificate authority")? {
         roots.add(certificate).map_err(|error| failed(&error))?;
     }
-    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), ring_algorithms().into());
+    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), all_algorithms().into());
     builder.allow_unauthenticated().build().map_err(|error| failed(&error))
 }
 
@@ -540,10 +544,10 @@ pub(super) fn alpn(cluster_tag: u32) -> Vec<u8> {
     format!("tidings/1/{cluster_tag:08x}").into_bytes()
 }
 
-/// All algorithms of ring. They have no post-quantum key exchange, for which rustls needs a far larger library in C.
-#[expect(deprecated, reason = "the threat model states this limit")]
-pub fn ring_algorithms() -> CryptoProvider {
-    ring_provider::default_provider()
+/// All algorithms of the provider. ring has no post-quantum key exchange, which needs a far larger library in C.
+#[cfg_attr(feature = "ring", expect(deprecated, reason = "the threat model states this limit"))]
+pub fn all_algorithms() -> CryptoProvider {
+    algorithms::default_provider()
 }
 
 /// The few algorithms that members use. A short list keeps the first packet short, and leaves no weaker algorithm to
@@ -551,11 +555,11 @@ pub fn ring_algorithms() -> CryptoProvider {
 pub(super) fn provider() -> CryptoProvider {
     CryptoProvider {
         cipher_suites: vec![
-            ring_provider::cipher_suite::TLS13_AES_128_GCM_SHA256,
-            ring_provider::cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
+            algorithms::cipher_suite::TLS13_AES_128_GCM_SHA256,
+            algorithms::cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
         ],
-        kx_groups: vec![ring_provider::kx_group::X25519],
-        ..ring_algorithms()
+        kx_groups: vec![algorithms::kx_group::X25519],
+        ..all_algorithms()
     }
 }
 
