@@ -738,6 +738,8 @@ async fn every_api_reports_an_agent_that_has_not_joined() {
     a.until("/v2/members", |members| members["stale"] == false).await;
     assert_eq!((a.get("/readyz").await.status, b.get("/v1/catalog/nodes").await.status), (200, 200));
     assert_eq!(a.get("/v1/agent/members").await.json().as_array().unwrap().len(), 2);
+    assert_eq!(a.get("/v1/agent/members?filter=Name==b").await.json().as_array().unwrap().len(), 1);
+    assert_eq!(a.get("/v1/agent/version").await.json()["HumanVersion"], "1.8.0");
 }
 
 const READER: &str = "0123456789abcdef-read";
@@ -1266,7 +1268,7 @@ async fn over_https(agent: &Agent, trusted: &Pair, path: &str) -> Option<String>
 
     let mut roots = rustls::RootCertStore::empty();
     roots.add(trusted.cert.der().clone()).unwrap();
-    let provider = std::sync::Arc::new(tidings::internal::tls::ring_algorithms());
+    let provider = std::sync::Arc::new(tidings::internal::tls::all_algorithms());
     let client = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()

@@ -35,7 +35,7 @@ const HTTP: &[(Need, &str, &str)] = &[
          /v2/messages/* /v2/callers /v1/catalog/services /v1/catalog/service/* /v1/catalog/nodes /v1/catalog/node/*
          /v1/catalog/node-services/* /v1/catalog/datacenters /v1/health/service/* /v1/health/checks/* /v1/health/node/*
          /v1/health/state/* /v1/query/*/execute /v1/status/leader /v1/status/peers /v1/agent/self /v1/agent/host
-         /v1/agent/members /v1/agent/metrics /v1/agent/services /v1/agent/service/* /v1/agent/checks
+         /v1/agent/version /v1/agent/members /v1/agent/metrics /v1/agent/services /v1/agent/service/* /v1/agent/checks
          /v1/agent/health/service/name/* /v1/agent/health/service/id/* /v1/event/list /v1/kv/ /v1/kv/* /eureka/apps
          /eureka/apps/delta /eureka/apps/* /eureka/apps/*/* /eureka/instances/* /eureka/vips/* /eureka/svips/*
          /nacos/v1/ns/instance /nacos/v1/ns/instance/list /nacos/v1/ns/service/list /v2/services/*/changes

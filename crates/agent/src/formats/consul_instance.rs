@@ -48,11 +48,12 @@ pub fn instance(
     mut original: ConsulOriginal,
 ) -> Result<Instance, BodyError> {
     let service = body.text(name)?.ok_or_else(|| BodyError("the name of the service is missing".to_owned()))?;
-    let port = body.number("port", u16::MAX.into())?.unwrap_or(0) as u16;
+    let (port, named_ports) = ports(body)?;
     let address = ConsulAddress { address: body.text("address")?.unwrap_or(node).to_owned(), port };
     let invalid = |error: InstanceError| BodyError(error.to_string());
     let mut instance = Instance::new(nearest_name(service), address.nearest()).map_err(invalid)?;
     instance = instance.with_id(body.text("id")?.unwrap_or(service));
+    instance.ports = named_ports;
     original.name = (*instance.service != *service).then(|| service.to_owned());
     original.address = address.is_lost_in(&instance.address).then_some(address);
     original.enable_tag_override = body.flag("enabletagoverride").unwrap_or_default();
@@ -80,6 +81,26 @@ pub fn instance(
     Ok(instance.with_status(InstanceStatus::Passing))
 }
 
+/// The port of a service, and its named ports. With `Ports`, the port is the default one among those.
+fn ports(body: JsonBody<'_>) -> Result<(u16, BTreeMap<Arc<str>, u16>), BodyError> {
+    let number = |of: JsonBody<'_>| Ok(of.number("port", u16::MAX.into())?.unwrap_or(0) as u16);
+    let mut named = BTreeMap::new();
+    let mut defaults = Vec::new();
+    for one in body.objects("ports")? {
+        let (name, port) = (one.text("name")?.unwrap_or_default(), number(one)?);
+        if name.is_empty() || port == 0 || named.insert(nearest_name(name).into(), port).is_some() {
+            return Err(BodyError("each entry of Ports needs a Name of its own, and a Port above 0".to_owned()));
+        }
+        defaults.extend(one.flag("default")?.then_some(port));
+    }
+    // In its responses, Consul repeats the default as `Port`.
+    match (number(body)?, &defaults[..]) {
+        (port, _) if named.is_empty() => Ok((port, named)),
+        (port, &[default]) if port == 0 || port == default => Ok((default, named)),
+        _ => Err(BodyError("exactly one entry of Ports must be the Default, and Port must not differ".to_owned())),
+    }
+}
+
 /// The tagged addresses of a service. `port` is for those that have none.
 fn tagged_addresses(body: JsonBody<'_>, port: u16) -> Result<BTreeMap<&str, ConsulAddress>, BodyError> {
     let mut addresses = BTreeMap::new();
@@ -104,4 +125,29 @@ pub fn weights(body: JsonBody<'_>) -> Result<(u32, Option<u32>), BodyError> {
     let passing = weights.number("passing", max)?.unwrap_or(1) as u32;
     let warning = weights.number("warning", max)?.map(|weight| weight as u32);
     Ok((passing, warning))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn converted(port: u16, ports: &Value) -> Result<Instance, BodyError> {
+        let body = json!({ "Name": "web", "Port": port, "Ports": ports });
+        instance(JsonBody::of(&body)?, "name", "h", ConsulOriginal::default())
+    }
+
+    #[test]
+    fn the_default_of_the_ports_is_the_port_and_a_list_without_one_is_refused() {
+        let [http, admin] =
+            [json!({ "Name": "http", "Port": 80, "Default": true }), json!({ "Name": "a", "Port": 90 })];
+        for port in [0, 80] {
+            let web = converted(port, &json!([admin, http])).unwrap();
+            assert_eq!((web.address.port, web.ports["http"], web.ports["a"]), (80, 80, 90));
+        }
+        for (port, ports) in [(0, json!([admin])), (0, json!([http, http])), (1, json!([http])), (0, json!([80]))] {
+            assert!(converted(port, &ports).is_err(), "{ports}");
+        }
+    }
 }

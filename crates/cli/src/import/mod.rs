@@ -28,6 +28,7 @@ const SERVICE_KEYS: &[&str] = &[
     "namespace",
     "address",
     "port",
+    "ports",
     "taggedaddresses",
     "tags",
     "meta",

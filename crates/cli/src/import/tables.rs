@@ -27,6 +27,7 @@ pub(super) fn service_table(definition: &ServiceDefinition) -> String {
     table.set_unless(instance.tags.is_empty(), "tag", &instance.tags);
     table.set_unless(instance.weight == Instance::WEIGHT_DEFAULT, "weight", instance.weight);
     table.set_unless(definition.warning_weight.is_none(), "warning_weight", definition.warning_weight);
+    table.set_map("port", instance.ports.iter());
     table.set_map("address", instance.addresses.iter().map(|(tag, address)| (tag, address.to_string())));
     table.set_map("meta", instance.meta.iter());
     table.text + "\n"

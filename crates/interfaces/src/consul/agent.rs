@@ -12,7 +12,7 @@ use serde_json::json;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::conversion::{uuid, worst};
-use super::filter::{CHECKS, INSTANCES};
+use super::filter::{CHECKS, INSTANCES, MEMBERS};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
 use super::warnings::{SERVICE_FIELDS, require_check_or_known_fields};
@@ -102,8 +102,14 @@ impl<'a> AgentMember<'a> {
 }
 
 pub(super) async fn members(State(http): State<Arc<HttpState>>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
+    let filter = query.filter(&MEMBERS)?;
     let members = http.reader.members();
-    Ok(query.local(&members.iter().map(|member| AgentMember::of(&http, member)).collect::<Vec<_>>()))
+    let shown = members.iter().map(|member| AgentMember::of(&http, member)).filter(|member| filter.matches(member));
+    Ok(query.local(&shown.collect::<Vec<_>>()))
+}
+
+pub(super) async fn version(query: ConsulQuery) -> Response {
+    query.local(&json!({ "SHA": "", "BuildDate": "", "HumanVersion": CONSUL_VERSION, "FIPS": "" }))
 }
 
 pub(super) async fn agent_self(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
+use super::shape::{ConsulCheck, ConsulNode, ConsulPort, ConsulService, ServiceEntry};
 use super::summaries::{ConsulSummaries, ExternalInstances};
 use super::texts::ConsulTexts;
 use tidings_agent_runtime::catalog::index::{ScopedSubject, WatchedSubject};
@@ -365,6 +365,7 @@ fn service_of<'a>(
         tags,
         meta: service_meta(instance),
         port,
+        ports: ConsulPort::all_of(instance),
         address,
         tagged_addresses,
         weights,

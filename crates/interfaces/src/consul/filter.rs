@@ -107,6 +107,19 @@ pub(super) const NODES: FilterSchema = FilterSchema {
     known: "ID, Node, Address, Datacenter, TaggedAddresses, Meta.KEY",
 };
 
+/// The fields for filters on `/v1/agent/members`.
+pub(super) const MEMBERS: FilterSchema = FilterSchema {
+    fields: &[
+        (&["Name"], FieldKind::Text),
+        (&["Addr"], FieldKind::Text),
+        (&["Port"], FieldKind::Number),
+        (&["Status"], FieldKind::Number),
+        (&["Tags"], FieldKind::Map),
+        (&["Tags", "*"], FieldKind::Text),
+    ],
+    known: "Name, Addr, Port, Status, Tags.KEY",
+};
+
 /// The fields for filters on `/v1/agent/services` and `/v1/catalog/node-services`.
 pub(super) const INSTANCES: FilterSchema = FilterSchema {
     fields: &[

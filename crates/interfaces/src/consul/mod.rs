@@ -163,6 +163,7 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         .route("/v1/status/peers", get(agent::peers))
         .route("/v1/agent/self", get(agent::agent_self))
         .route("/v1/agent/host", get(agent::host))
+        .route("/v1/agent/version", get(agent::version))
         .route("/v1/agent/members", get(agent::members))
         .route("/v1/agent/metrics", get(agent::metrics))
         .route("/v1/agent/services", get(agent::services))

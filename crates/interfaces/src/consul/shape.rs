@@ -8,6 +8,7 @@ use serde::Serialize;
 use tidings_agent_runtime::checks::CheckKind;
 use tidings_agent_runtime::formats::consul_original::{ConsulAddress, ConsulWeights};
 use tidings_agent_runtime::services::LocalCheck;
+use tidings_core::records::Instance;
 
 /// A node in Consul's shape: a member, or an external node, which has no member.
 #[derive(Clone, Debug, Serialize)]
@@ -37,12 +38,33 @@ pub(super) struct ConsulService<'a> {
     pub(super) tags: Vec<Cow<'a, str>>,
     pub(super) meta: BTreeMap<&'a str, Cow<'a, str>>,
     pub(super) port: u16,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) ports: Vec<ConsulPort<'a>>,
     pub(super) address: String,
     pub(super) tagged_addresses: BTreeMap<Cow<'a, str>, ConsulAddress>,
     pub(super) weights: ConsulWeights,
     pub(super) enable_tag_override: bool,
     pub(super) create_index: u64,
     pub(super) modify_index: u64,
+}
+
+/// A named port of an instance.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "PascalCase")]
+pub(super) struct ConsulPort<'a> {
+    name: &'a str,
+    port: u16,
+    default: bool,
+}
+
+impl<'a> ConsulPort<'a> {
+    /// Consul's list must have a default, so it is empty unless the port of the instance has a name.
+    pub(super) fn all_of(instance: &'a Instance) -> Vec<Self> {
+        let Some((default, _)) = instance.ports.iter().find(|(_, port)| **port == instance.address.port) else {
+            return Vec::new();
+        };
+        instance.ports.iter().map(|(name, &port)| Self { name, port, default: name == default }).collect()
+    }
 }
 
 /// A check in Consul's shape.
@@ -125,6 +147,8 @@ pub(super) struct CatalogService<'a> {
     service_weights: ConsulWeights,
     service_meta: BTreeMap<&'a str, Cow<'a, str>>,
     service_port: u16,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    service_ports: Vec<ConsulPort<'a>>,
     service_enable_tag_override: bool,
     create_index: u64,
     modify_index: u64,
@@ -149,6 +173,7 @@ impl<'a> From<ServiceEntry<'a>> for CatalogService<'a> {
             service_weights: service.weights,
             service_meta: service.meta,
             service_port: service.port,
+            service_ports: service.ports,
             service_enable_tag_override: service.enable_tag_override,
             create_index: service.create_index,
             modify_index: service.modify_index,

@@ -11,6 +11,7 @@ use tidings_agent_runtime::services::ServiceDefinition;
 /// The fields that Consul, in any version, takes in a registration at the agent.
 pub(super) const SERVICE_FIELDS: &[&str] = &[
     "address",
+    "ai",
     "check",
     "checks",
     "connect",
@@ -23,6 +24,7 @@ pub(super) const SERVICE_FIELDS: &[&str] = &[
     "namespace",
     "partition",
     "port",
+    "ports",
     "proxy",
     "socketpath",
     "taggedaddresses",
@@ -36,9 +38,11 @@ pub(super) const CATALOG_FIELDS: &[&str] = &[
     "address",
     "check",
     "checks",
+    "createindex",
     "datacenter",
     "id",
     "locality",
+    "modifyindex",
     "namespace",
     "node",
     "nodemeta",
@@ -54,6 +58,7 @@ pub(super) const CATALOG_FIELDS: &[&str] = &[
 /// The same for the `Service` of such a registration. Its checks stand beside it.
 pub(super) const CATALOG_SERVICE_FIELDS: &[&str] = &[
     "address",
+    "ai",
     "connect",
     "contenthash",
     "createindex",
@@ -68,6 +73,7 @@ pub(super) const CATALOG_SERVICE_FIELDS: &[&str] = &[
     "partition",
     "peername",
     "port",
+    "ports",
     "proxy",
     "service",
     "socketpath",
