@@ -25,7 +25,7 @@ spec:
       # The kubelet creates the data directory for root, and the image of tidings has no chown.
       initContainers:
         - name: data-owner
-          image: busybox:1.37
+          image: docker.io/library/busybox:1.37
           command: [chown, "65532:65532", /var/lib/tidings]
           resources:
             requests:

@@ -86,7 +86,7 @@ spec:
           emptyDir: {}
       containers:
         - name: web
-          image: python:3-slim
+          image: docker.io/library/python:3-slim
           command: [python3, -m, http.server, "8080"]
           readinessProbe:
             httpGet:

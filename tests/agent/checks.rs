@@ -352,7 +352,7 @@ async fn the_status_decides_at_a_server_with_an_old_certificate_that_sends_no_cl
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     for (version, status, level) in [(&TLS12, 200, Level::Passing), (&TLS13, 429, Level::Warning)] {
-        let provider = Arc::new(tidings::internal::tls::ring_algorithms());
+        let provider = Arc::new(tidings::internal::tls::all_algorithms());
         let config = rustls::ServerConfig::builder_with_provider(provider).with_protocol_versions(&[version]);
         let certificate = Arc::new(rustls::sign::SingleCertAndKey::from(version_1_certificate()));
         let config = config.expect("they fit").with_no_client_auth().with_cert_resolver(certificate);
@@ -448,7 +448,7 @@ async fn a_self_signed_certificate_is_refused_unless_verification_is_off() {
     let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
     let key = rustls::pki_types::PrivateKeyDer::try_from(own.signing_key.serialize_der()).expect("it is a key");
-    let provider = Arc::new(tidings::internal::tls::ring_algorithms());
+    let provider = Arc::new(tidings::internal::tls::all_algorithms());
     let config = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config = config.expect("they fit").with_no_client_auth().with_single_cert(vec![own.cert.der().clone()], key);
     let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config.expect("they fit")));
@@ -483,7 +483,7 @@ async fn a_grpc_check_works_over_tls_if_verification_is_off() {
     let plain = Subject::start(grpc);
     let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
     let key = rustls::pki_types::PrivateKeyDer::try_from(own.signing_key.serialize_der()).expect("it is a key");
-    let provider = Arc::new(tidings::internal::tls::ring_algorithms());
+    let provider = Arc::new(tidings::internal::tls::all_algorithms());
     let config = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config = config.expect("they fit").with_no_client_auth().with_single_cert(vec![own.cert.der().clone()], key);
     let mut config = config.expect("they fit");

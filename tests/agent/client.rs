@@ -433,7 +433,7 @@ fn nodes_and_client_commands_have_separate_environment_variables() {
 #[test]
 fn https_trusts_the_authority_that_is_named_and_no_other() {
     let pair = localhost();
-    let config = rustls::ServerConfig::builder_with_provider(Arc::new(tidings::internal::tls::ring_algorithms()))
+    let config = rustls::ServerConfig::builder_with_provider(Arc::new(tidings::internal::tls::all_algorithms()))
         .with_safe_default_protocol_versions()
         .expect("there are versions")
         .with_no_client_auth()

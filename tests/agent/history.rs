@@ -46,9 +46,9 @@ async fn the_error_of_an_embedded_check_is_shown_without_its_secrets_also_after_
     let _web = shop.register_with_check(Instance::on_port("web", 1).unwrap(), check).await.unwrap();
     until_line(&http, &["get", "web"], &["passing"]);
     is_broken.store(true, SeqCst);
-    until_line(&http, &["explain", "web"], &["turned critical: no postgres://***@db/x"]);
+    until_line(&http, &["explain", "web"], &["turned critical: no postgres://...@db/x"]);
     is_broken.store(false, SeqCst);
-    until_line(&http, &["history", "web"], &["its health is critical", "was critical for", "postgres://***@db/x"]);
+    until_line(&http, &["history", "web"], &["its health is critical", "was critical for", "postgres://...@db/x"]);
 }
 
 #[test]

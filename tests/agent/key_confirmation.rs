@@ -40,12 +40,12 @@ fn keys_are_not_used_or_removed_while_a_member_has_not_confirmed() {
 }
 
 #[test]
-fn the_log_warns_of_a_word_after_a_write_token_and_names_it_behind_a_change_of_keys() {
+fn the_log_names_the_token_behind_a_change_of_keys() {
     const TOKEN: &str = "the-secret-of-anna";
     let [old, new] = [1, 2].map(|byte| ClusterKey::new([byte; 32]));
     let [mut keys, mut tokens] = [(); 2].map(|()| tempfile::NamedTempFile::new().expect("a temporary file"));
     writeln!(keys, "{}\n{}", *old.secret_text(), *new.secret_text()).expect("it is written");
-    write!(tokens, "\u{feff}{TOKEN} write web name=anna\r\n").expect("it is written");
+    write!(tokens, "\u{feff}{TOKEN} write name=anna\r\n").expect("it is written");
     let mut command = node("a", &["--http", ANY_PORT, "--log-level", "info"]);
     command.arg("--key-file").arg(keys.path()).arg("--http-tokens").arg(tokens.path());
     let log = tempfile::NamedTempFile::new().expect("a temporary file");
@@ -58,5 +58,5 @@ fn the_log_warns_of_a_word_after_a_write_token_and_names_it_behind_a_change_of_k
     assert!(run(&["history"]).1.contains(&noted));
     let logged = || std::fs::read_to_string(log.path()).expect("it is text");
     eventually("the log names the token", || logged().contains(&noted));
-    assert!(logged().contains("line 1 of the tokens") && !logged().contains(TOKEN), "{}", logged());
+    assert!(!logged().contains(TOKEN), "{}", logged());
 }

@@ -89,8 +89,7 @@ pub struct ClientOrigin {
     pub machine: CallerMachine,
     /// The addresses of the client and of the server.
     pub ends: Option<[SocketAddr; 2]>,
-    /// Whether the system names the user that owns a connection.
-    pub names_users: bool,
+    pub users: crate::http::local_user::UserSource,
     /// Whether the client has presented a valid certificate.
     pub has_certificate: bool,
     /// The server's second address, if the client has connected to that. It is on loopback, and has no TLS.

@@ -21,6 +21,8 @@ pub mod http;
 pub mod listeners;
 #[doc(hidden)]
 pub mod log;
+#[doc(hidden)]
+pub mod own_runtime;
 pub mod services;
 #[doc(hidden)]
 pub mod sources;

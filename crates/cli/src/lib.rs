@@ -283,7 +283,8 @@ fn run_in_runtime(cli: Cli, settings: MemberSettings, commit: &str) -> Result<Ex
         if std::process::id() == 1 && !matches!(cli.command, CliCommand::Run(_)) {
             orphans::collect();
         }
-        let output = Output::start();
+        let output =
+            Output::start().map_err(|e| CliFailure::new(Exit::Failed, format!("no thread for the output: {e}")))?;
         let success = |result: Result<(), CliFailure>| result.map(|()| Exit::Success);
         let result = success(match cli.command {
             // `tidings run` prints nothing itself: standard output belongs to the command that it runs.

@@ -56,6 +56,7 @@ pub mod own;
 pub mod rate_limit;
 pub mod recording;
 pub mod records;
+pub mod secrets;
 pub mod settings;
 pub mod shared_sort;
 pub mod sorted_map;

@@ -23,18 +23,20 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
 use crate::state::HttpState;
-use tidings::internal::machine::names_owners;
 use tidings::internal::operator::OperatorDesk;
 pub use tidings_agent_runtime::connections::CONNECTIONS_MAX;
 use tidings_agent_runtime::connections::ClientOrigin;
 use tidings_agent_runtime::http::auth::Tokens;
 use tidings_agent_runtime::http::certificate::ServerCertificate;
+use tidings_agent_runtime::http::config::HTTP_LOG;
 use tidings_agent_runtime::http::config::{ConfigEntry, ReloadRequest, ReloadableConfig};
 pub use tidings_agent_runtime::http::config::{HttpError, HttpServerConfig, HttpsFiles, OptionalApis};
 use tidings_agent_runtime::http::counters::HttpCounters;
 use tidings_agent_runtime::http::listener::{ConnectionHandler, PortProtocol, listen};
 pub use tidings_agent_runtime::http::listener::{HEAD_BYTES_MAX, HEAD_WAIT_MAX, HTTP2_STREAMS_MAX};
+use tidings_agent_runtime::http::local_user::{USERS_ARE_HIDDEN, UserSource};
 use tidings_agent_runtime::http::ports::{listen_for_nacos, listen_for_zookeeper};
+use tidings_agent_runtime::own_runtime::OwnRuntime;
 use tidings_agent_runtime::services::LocalServices;
 
 /// When the server closes, requests in progress have this time to finish.
@@ -58,20 +60,7 @@ pub struct HttpServer {
     rules: Arc<ReloadableConfig>,
     desk: Arc<OperatorDesk>,
     /// The threads of the server. They end when this is dropped.
-    _threads: ServerRuntime,
-}
-
-/// The runtime of the HTTP server. Its threads end soon after this is dropped. Dropping the runtime itself would block,
-/// which is not allowed in async code.
-#[derive(Debug)]
-struct ServerRuntime(Option<tokio::runtime::Runtime>);
-
-impl Drop for ServerRuntime {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.0.take() {
-            runtime.shutdown_background();
-        }
-    }
+    _threads: OwnRuntime,
 }
 
 impl HttpServer {
@@ -84,14 +73,8 @@ impl HttpServer {
         let read = |files| ServerCertificate::read(files, config.apis.xds_client_authority.clone());
         let certificate = config.https.clone().map(read).transpose()?.map(Arc::new);
         let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get).min(THREADS_MAX);
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(threads)
-            .thread_name("tidings http")
-            .enable_all()
-            .build()
-            .map_err(HttpError::Threads)?;
-        let handle = runtime.handle().clone();
-        let threads = ServerRuntime(Some(runtime));
+        let threads = OwnRuntime::with_threads("tidings http", threads).map_err(HttpError::Threads)?;
+        let handle = threads.handle().clone();
         let inside = handle.enter();
         let (listener, addr) = listen_for_http(config.bind)?;
         let (local, local_addr) = config.local_bind.map(listen_for_http).transpose()?.unzip();
@@ -112,7 +95,10 @@ impl HttpServer {
             let warn = Arc::clone(certificate).warn_of_expiry();
             handle.spawn(panics.clone().contained("warns of the certificate's end", warn));
         }
-        let names_users = names_owners(addr.port());
+        let users = UserSource::find(addr.port());
+        if users == UserSource::Hidden && rules.tokens().is_none() {
+            tracing::warn!(target: HTTP_LOG, "operators' requests are refused, because {USERS_ARE_HIDDEN}");
+        }
         let routes = PortProtocol::Http(crate::router(&http));
         let served = [
             local.map(|local| (vec![local], routes.clone(), local_addr)),
@@ -126,7 +112,7 @@ impl HttpServer {
                 transport: http.transport(),
                 protocol,
                 certificate: certificate.clone().filter(|_| local_port.is_none()),
-                origin: ClientOrigin { local_port, names_users, ..ClientOrigin::default() },
+                origin: ClientOrigin { local_port, users, ..ClientOrigin::default() },
             };
             for listener in listeners {
                 let accepting = handler.clone().accept(listener, Arc::clone(&closed_by_all));

@@ -10,6 +10,7 @@ use crate::definition::Origin;
 use crate::last_run::Absence;
 use crate::saved::{SavedCheck, SavedLevel};
 use tidings_core::records::{Instance, Key};
+use tidings_core::secrets::without_secrets;
 use tidings_core::time::Time;
 
 /// A stalled instance is marked for this long before it becomes critical. So two that stall together see each other's
@@ -223,7 +224,7 @@ impl CheckState {
         unix_ms: u64,
         output_revision: &mut u64,
     ) -> LevelUpdate {
-        self.set_output(outcome.output, output_revision);
+        self.set_output(&outcome.output, output_revision);
         self.checked_ms = Some(unix_ms);
         self.expires = expiry(&self.check, now);
         let level = self.level();
@@ -280,7 +281,7 @@ impl CheckState {
     pub(crate) fn expire(&mut self, now: Time, unix_ms: u64, output_revision: &mut u64) -> bool {
         let CheckKind::Ttl { ttl } = self.check.kind else { return false };
         self.expires = None;
-        self.set_output(format!("nothing was heard for {ttl:?}"), output_revision);
+        self.set_output(&format!("nothing was heard for {ttl:?}"), output_revision);
         if self.check.finds_stalls {
             self.stall = Some(self.stall.unwrap_or_else(|| ProgramStall::begin(self.level(), now)));
             return true;
@@ -302,7 +303,7 @@ impl CheckState {
     pub(crate) fn note_not_run(&mut self, why: &str, output_revision: &mut u64) {
         let level = self.level();
         let outcome = CheckOutcome::new(level, format!("could not be run, and stays {level}: {why}"));
-        self.set_output(outcome.output, output_revision);
+        self.set_output(&outcome.output, output_revision);
     }
 
     pub(crate) const fn level(&self) -> Level {
@@ -355,7 +356,9 @@ impl CheckState {
         })
     }
 
-    fn set_output(&mut self, output: String, output_revision: &mut u64) {
+    /// Every output passes through here, so no reader gets one with its secrets.
+    fn set_output(&mut self, output: &str, output_revision: &mut u64) {
+        let output = without_secrets(output);
         if *self.output != *output {
             self.output = Arc::from(output);
             *output_revision += 1;

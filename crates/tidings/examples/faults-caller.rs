@@ -68,7 +68,7 @@ impl FaultsClient {
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let _is_installed = tidings::internal::tls::ring_algorithms().install_default();
+    let _is_installed = tidings::internal::tls::all_algorithms().install_default();
     let kind = std::env::args().nth(1).ok_or("name a client: http, reqwest or tonic")?;
     let registry = Builder::from_env()?.start().await?;
     let mut clients = BTreeMap::new();

@@ -4,7 +4,8 @@ import select
 import socket
 
 import pytest
-from harness.agents import DEFAULT_CHECK
+from harness.agents import DEFAULT_CHECK, HTTP_PORT
+from harness.endpoint import Endpoint
 from harness.hosts import Host, inside
 from harness.waiting import until
 
@@ -36,3 +37,13 @@ def test_the_default_check_gives_a_forwarded_port_no_connections(network):
         until("the port is found", lambda: "the port accepts connections" in a.http("/v1/agent/checks"))
         assert not select.select([server], [], [], 3)[0]
     until("its end is found", lambda: a.passing("db") == [])
+
+
+def test_eureka_gives_an_instance_on_loopback_to_the_machine_that_has_registered_it(network):
+    Host(network, A).start("a", "--insecure", "--eureka", "--http", f"0.0.0.0:{HTTP_PORT}").wait_until_ready()
+    owner, other = (Endpoint("a", A, namespace=Host(network, ip).namespace) for ip in ("10.9.0.2", "10.9.0.3"))
+    instance = {"instanceId": "one", "hostName": "localhost", "app": "CART", "ipAddr": "127.0.0.1", "status": "UP"}
+    instance["port"] = {"$": 8081, "@enabled": "true"}
+    assert owner.ask("POST", "/eureka/apps/CART", {"instance": instance}).status == 204
+    until("its machine finds it", lambda: "8081" in owner.ask("GET", "/eureka/apps").text)
+    assert "8081" not in other.ask("GET", "/eureka/apps").text

@@ -53,6 +53,19 @@ def test_another_user_changes_only_instances_of_its_machine(network):
             assert code != REFUSED, text
 
 
+def test_the_refusal_in_a_rootless_container_names_its_cause(network):
+    a = Host(network, "10.9.0.1")
+    tidings = public_copy(network.binary, network.dir)
+    as_user = ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups"]
+    agent = ["node", "--name", "a", "--cluster", "c", "--no-data-dir", "--http", f"127.0.0.1:{HTTP_PORT}"]
+    a.launch("a", *as_user, "unshare", "--user", "--map-user=1000", "--map-group=1000", tidings, *agent)
+    command = [tidings, "maint", "on", "--agent-only", "--api", f"127.0.0.1:{HTTP_PORT}"]
+    with inside(a.namespace):
+        until("its own user is an operator", lambda: attempt(network.dir, *command, user=USER)[0] == 0)
+        code, text = attempt(network.dir, *command)
+    assert (code, "rootless" in text, "sudo" in text) == (REFUSED, True, False), text
+
+
 def test_a_client_on_another_machine_changes_all_but_the_keys(network):
     a = Host(network, "10.9.0.1").start("a", "--insecure", "--http", f"0.0.0.0:{HTTP_PORT}").wait_until_ready()
     api = ["--api", f"{a.ip}:{HTTP_PORT}"]
@@ -106,6 +119,9 @@ def test_variables_of_clients_and_of_kubernetes_pass(machine):
     machine.run(machine.tidings, "config", "check", env={f"TIDINGS_{name}": "x" for name in names})
 
 
+QUOTED = "postgres://app:SECRET-database@db/app password=SECRET-value"
+
+
 class Echo(http.server.BaseHTTPRequestHandler):
     """Repeats the request in an error, or at /away in a redirection to the port 9001."""
 
@@ -116,7 +132,7 @@ class Echo(http.server.BaseHTTPRequestHandler):
         self.send_response(307 if is_redirected else 503)
         self.send_header("location", f"http://127.0.0.1:9001{self.path}")
         self.end_headers()
-        self.wfile.write(self.server.requests[-1].encode())
+        self.wfile.write(f"{QUOTED} {self.server.requests[-1]}".encode())
 
     def log_message(self, *_):
         pass
@@ -142,6 +158,10 @@ def register_checks(machine, agent):
     """Through each interface that takes a check."""
     parts = {"method": "POST", "body": "SECRET-body"}
     headers = {"X-Key": ["SECRET-header"]}
+    body = {"Name": "web", "ID": "reported", "Port": 9000, "Check": {"TTL": "1h"}}
+    agent.call("/v1/agent/service/register", "PUT", body, "SECRET-token-of-the-api")
+    report = {"Status": "critical", "Output": QUOTED}
+    yield agent.call("/v1/agent/check/update/service:reported", "PUT", report, "SECRET-token-of-the-api")
     for path in ("echo", "away"):
         native = {"kind": "http", "target": url(path), "headers": headers, "interval_ms": 200, **parts}
         body = {"service": "web", "id": f"v2-{path}", "address": {"port": 9000}, "checks": [native]}
@@ -161,6 +181,7 @@ def settings_with_secrets(machine):
     for name in ("peer", "consul", "etcd", "kubernetes"):
         machine.write_secret(name, f"SECRET-in-the-file-{name}\n")
     checks = [check_text("echo"), "udp:127.0.0.1:9 payload=SECRET-payload", "'exec:false SECRET-argument'"]
+    checks.append(f"'exec:ls {QUOTED}'")
     services = [f"name=web,id=file-{number},addr=:9000,check={check}" for number, check in enumerate(checks)]
     nobody = "http://127.0.0.1:9"
     return f"""
@@ -231,9 +252,7 @@ def test_no_secret_is_in_an_output_or_a_file(machine):
     outputs = [*register_checks(machine, holder), *slips_with_secrets(machine)]
     until("each check has run twice", lambda: len(foreign.requests) > 20 and "SECRET-header" in own.requests[-1])
     outputs += [*outputs_of(machine, holder), *outputs_of(machine, other), *foreign.requests]
-    # It repeats the commands of the file, for the file's reader.
-    shown = attempt(machine.folder, machine.tidings, "config", "show", "--config", "settings.toml")[1]
-    outputs.append(shown.replace("SECRET-argument", ""))
+    outputs.append(attempt(machine.folder, machine.tidings, "config", "show", "--config", "settings.toml")[1])
     assert any("X-Key" in text or "x-key" in text for text in map(str, outputs)), "no output has the server's answer"
 
     for agent in (holder, other):

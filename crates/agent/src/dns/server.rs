@@ -105,8 +105,7 @@ impl DnsServer {
         let panics = registry.seam().panics();
         let mut extra = Some((tcp, events, measured));
         for socket in udp {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            let runtime = runtime.map_err(DnsError::Threads)?;
+            let runtime = crate::own_runtime::OwnRuntime::for_one_thread().map_err(DnsError::Threads)?;
             let open = DnsThread {
                 zone: Arc::clone(&zone),
                 closing: closing.subscribe(),

@@ -9,8 +9,7 @@ use std::sync::OnceLock;
 use ring::hmac;
 use ring::rand::SystemRandom;
 
-use super::config::HTTP_LOG;
-use super::token_line::TokenLine;
+use super::token_line::parse_access;
 use crate::services::requester::Requester;
 pub use tidings::internal::key_file::mode_if_exposed;
 use tidings::internal::operator::TokenRule;
@@ -192,8 +191,7 @@ impl Tokens {
     /// Parses tokens, one per line: `TOKEN SCOPE`, where the scope is `read`, `write` or `export`, which opens only the
     /// export to other regions. `TOKEN register services=web,web-*` may read, and write only these services.
     /// `topics=a,b` gives it other topics than those of its services.
-    /// `name=NAME` names a token in the log. Words without `=` are ignored, except after `register`. `#` starts a
-    /// comment.
+    /// `name=NAME` names a token in the log. A label may follow `read` and `export`. `#` starts a comment.
     /// A line `anonymous SCOPE` allows requests without a token; by default they are refused.
     ///
     /// # Errors
@@ -205,12 +203,7 @@ impl Tokens {
             let wrong = |what| TokensError::Line { line: index + 1, what };
             let mut words = line.split_whitespace();
             let Some(token) = words.next() else { continue };
-            let TokenLine { access, needs_warning } = TokenLine::parse(words).map_err(wrong)?;
-            tokens.add(token, access).map_err(wrong)?;
-            if needs_warning {
-                tracing::warn!(target: HTTP_LOG, "line {} of the tokens: words after the scope are ignored, and limit \
-                    nothing; write register services=NAME to limit a token, or name=NAME to name it", index + 1);
-            }
+            tokens.add(token, parse_access(words).map_err(wrong)?).map_err(wrong)?;
         }
         if tokens.known.is_empty() { Err(TokensError::None) } else { Ok(tokens) }
     }
@@ -332,6 +325,17 @@ mod tests {
     }
 
     #[test]
+    fn a_word_that_may_be_meant_as_a_limit_is_refused_and_a_label_is_not() {
+        let is_valid = |rest: &str| Tokens::parse(&format!("{READER} {rest}")).is_ok();
+        for rest in ["write services: web", "write web", "read services web", "export Topics:a", "read a services"] {
+            assert!(!is_valid(rest), "{rest}");
+        }
+        for rest in ["write # web", "write name=web", "read prometheus", "export services-team"] {
+            assert!(is_valid(rest), "{rest}");
+        }
+    }
+
+    #[test]
     fn a_token_for_single_services_is_neither_anonymous_nor_repeated() {
         for token in [ANONYMOUS, WRITER] {
             let result = Tokens::parse(&format!("{WRITER} write\n{token} register services=web"));
@@ -355,7 +359,7 @@ mod tests {
     fn tokens_are_the_same_only_where_every_line_is() {
         let parse = |text: &str| Tokens::parse(text).unwrap();
         let text = format!("{READER} read\n{WRITER} write");
-        assert_eq!(parse(&text), parse(&format!("# again\n{text} ci\n")));
+        assert_eq!(parse(&text), parse(&format!("# again\n{text} # ci\n")));
         for other in [format!("{READER} read"), text.replace("read", "write"), format!("{text}\nanonymous read")] {
             assert_ne!(parse(&text), parse(&other), "{other}");
         }

@@ -7,7 +7,8 @@ use axum::http::{HeaderMap, HeaderName, StatusCode};
 use super::error_response::ErrorResponse;
 use crate::catalog::caller::CallerMachine;
 use crate::connections::ClientOrigin;
-use tidings::internal::machine::owner_of_connection;
+use crate::listeners;
+use tidings::internal::machine::{names_owners, owner_of_connection};
 
 /// Every request of a health check has this header. Any user can register a check, and so write a request that comes
 /// from the agent's user.
@@ -22,6 +23,37 @@ tokio::task_local! {
     static CURRENT: LocalUser;
 }
 
+/// Why an agent on Linux cannot tell its local users apart.
+pub const USERS_ARE_HIDDEN: &str = "the agent may use neither netlink nor /proc/self/net to learn which user asks; allow \
+    AF_NETLINK, or start it with --http-tokens";
+
+/// How the agent learns which user owns a connection.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum UserSource {
+    /// Only Linux names users.
+    #[default]
+    OtherSystem,
+    Netlink,
+    Proc,
+    /// A sandbox forbids both.
+    Hidden,
+}
+
+impl UserSource {
+    /// `port` is one at which the caller listens.
+    pub fn find(port: u16) -> Self {
+        if !cfg!(target_os = "linux") {
+            Self::OtherSystem
+        } else if names_owners(port) {
+            Self::Netlink
+        } else if listeners::tcp().iter().any(|one| one.addr.port() == port) {
+            Self::Proc
+        } else {
+            Self::Hidden
+        }
+    }
+}
+
 /// The client of a request to an agent without tokens.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum LocalUser {
@@ -29,9 +61,10 @@ pub enum LocalUser {
     OfConnection {
         client: SocketAddr,
         server: SocketAddr,
+        source: UserSource,
     },
     HealthCheck,
-    /// The client is on another machine, or the system names no users.
+    /// The request has come over no connection.
     Unnamed,
 }
 
@@ -39,7 +72,7 @@ impl LocalUser {
     pub fn of(origin: &ClientOrigin, headers: &HeaderMap) -> Self {
         match origin.ends {
             _ if headers.contains_key(CHECK_HEADER) => Self::HealthCheck,
-            Some([client, server]) if origin.names_users => Self::OfConnection { client, server },
+            Some([client, server]) => Self::OfConnection { client, server, source: origin.users },
             _ => Self::Unnamed,
         }
     }
@@ -57,16 +90,27 @@ impl LocalUser {
     /// Refuses every user but root and that of the agent. Returns whether the user is known. `action` is the subject
     /// of the refusal's sentence.
     pub fn require_operator(self, action: &str) -> Result<bool, ErrorResponse> {
-        let (client, server) = match self {
-            Self::OfConnection { client, server } => (client, server),
+        let (client, server, source) = match self {
+            Self::OfConnection { client, server, source } => (client, server, source),
             Self::HealthCheck => return Err(refusal(action, "a health check")),
             Self::Unnamed => return Ok(false),
         };
-        let owner = owner_of_connection(client, server).map_err(|error| {
-            ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, format!("cannot tell the client's user: {error}"))
-        })?;
+        let owner = match source {
+            UserSource::Netlink => owner_of_connection(client, server).map_err(|error| {
+                ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, format!("cannot tell the client's user: {error}"))
+            })?,
+            UserSource::Proc => listeners::owner_of_connection(client, server),
+            UserSource::Hidden if is_of_this_machine(client, server) => {
+                return Err(not_operator(format!("{action} needs a token, because {USERS_ARE_HIDDEN}")));
+            }
+            UserSource::Hidden | UserSource::OtherSystem => return Ok(false),
+        };
         match owner {
             Some(user) if user == ROOT || is_own(user) => Ok(true),
+            Some(OVERFLOW_USER) if !maps_all_users() => Err(not_operator(format!(
+                "{action} is for the agent's user: it runs in a user namespace, as in a rootless container, which hides \
+                 all other users, also the host's root; ask as the user that has started it, or give it --http-tokens"
+            ))),
             Some(_) => Err(refusal(action, "another user")),
             None if is_of_this_machine(client, server) => Err(refusal(action, "a client that has disconnected")),
             None => Ok(false),
@@ -78,11 +122,10 @@ impl LocalUser {
         if self.require_operator(action)? {
             return Ok(());
         }
-        let text = format!(
+        Err(not_operator(format!(
             "{action} needs a token, because the agent cannot tell which user asks; start it with --http-tokens, or on \
              Linux ask as root on its machine"
-        );
-        Err(ErrorResponse::new(StatusCode::FORBIDDEN, text).with_code("not_operator"))
+        )))
     }
 }
 
@@ -106,9 +149,32 @@ fn maps_all_users() -> bool {
 }
 
 fn refusal(action: &str, client: &str) -> ErrorResponse {
-    let text = format!(
+    not_operator(format!(
         "{action} is for root and the agent's user, not for {client}; use sudo, or start the agent with --http-tokens \
          and give a token with the scope write"
-    );
+    ))
+}
+
+fn not_operator(text: String) -> ErrorResponse {
     ErrorResponse::new(StatusCode::FORBIDDEN, text).with_code("not_operator")
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use std::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    #[test]
+    fn without_netlink_the_user_comes_from_proc_and_without_both_no_local_user_is_an_operator() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let server = listener.local_addr().unwrap();
+        let stream = TcpStream::connect(server).unwrap();
+        let client = stream.local_addr().unwrap();
+        let ask = |client, source| LocalUser::OfConnection { client, server, source }.require_operator("this");
+        assert!(ask(client, UserSource::Proc).unwrap());
+        assert!(ask(SocketAddr::new(client.ip(), 1), UserSource::Proc).is_err());
+        assert!(ask(client, UserSource::Hidden).unwrap_err().text.contains("AF_NETLINK"));
+    }
 }

@@ -9,13 +9,6 @@ use tidings_core::records::check_name;
 
 const REGISTER_FORM: &str = "write TOKEN register services=web,web-* name=shop, with no space in the list";
 
-/// The scope and the settings of a token.
-pub(super) struct TokenLine {
-    pub(super) access: TokenAccess,
-    /// Whether a word without `=` is ignored that may have been meant to limit the token.
-    pub(super) needs_warning: bool,
-}
-
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ScopeWord {
     Read,
@@ -24,39 +17,42 @@ enum ScopeWord {
     Export,
 }
 
-impl TokenLine {
-    pub(super) fn parse<'a>(mut words: impl Iterator<Item = &'a str>) -> Result<Self, String> {
-        let scope = ScopeWord::parse(words.next().unwrap_or_default())?;
-        let is_limited = scope == ScopeWord::Register;
-        let mut requester = Requester::default();
-        let mut needs_warning = false;
-        for word in words {
-            match word.split_once('=') {
-                Some(("name", name)) if requester.token_name.is_none() && is_name(name) => {
-                    requester.token_name = Some(name.into());
-                }
-                Some(("name", _)) => {
-                    return Err(format!("a token has one name, of 1 to {TOKEN_NAME_BYTES_MAX} bytes"));
-                }
-                Some(("services", list)) if is_limited && requester.services.is_none() => {
-                    requester.services = Some(parse_patterns("services", list)?);
-                }
-                Some(("topics", list)) if is_limited && requester.topics.is_none() => {
-                    requester.topics = Some(parse_patterns("topics", list)?);
-                }
-                _ if is_limited => return Err(format!("a word is unknown or repeated; {REGISTER_FORM}")),
-                Some(_) => return Err(format!("only name= applies to this scope; to limit a token, {REGISTER_FORM}")),
-                None => needs_warning |= scope == ScopeWord::Write,
+/// The scope and the settings of a token.
+pub(super) fn parse_access<'a>(mut words: impl Iterator<Item = &'a str>) -> Result<TokenAccess, String> {
+    let scope = ScopeWord::parse(words.next().unwrap_or_default())?;
+    let is_limited = scope == ScopeWord::Register;
+    let mut requester = Requester::default();
+    for word in words {
+        match word.split_once('=') {
+            Some(("name", name)) if requester.token_name.is_none() && is_name(name) => {
+                requester.token_name = Some(name.into());
+            }
+            Some(("name", _)) => {
+                return Err(format!("a token has one name, of 1 to {TOKEN_NAME_BYTES_MAX} bytes"));
+            }
+            Some(("services", list)) if is_limited && requester.services.is_none() => {
+                requester.services = Some(parse_patterns("services", list)?);
+            }
+            Some(("topics", list)) if is_limited && requester.topics.is_none() => {
+                requester.topics = Some(parse_patterns("topics", list)?);
+            }
+            _ if is_limited => return Err(format!("a word is unknown or repeated; {REGISTER_FORM}")),
+            None if scope != ScopeWord::Write && !looks_like_limit(word) => {}
+            _ => {
+                return Err(format!(
+                    "only name= applies to this scope, and a comment begins with #; to limit a token, \
+                         {REGISTER_FORM}"
+                ));
             }
         }
-        if requester.topics.is_some() {
-            requester.services.get_or_insert_default();
-        }
-        if is_limited && requester.services.is_none() {
-            return Err(format!("the services are missing; {REGISTER_FORM}"));
-        }
-        Ok(Self { access: TokenAccess { scope: scope.for_all_services(), requester }, needs_warning })
     }
+    if requester.topics.is_some() {
+        requester.services.get_or_insert_default();
+    }
+    if is_limited && requester.services.is_none() {
+        return Err(format!("the services are missing; {REGISTER_FORM}"));
+    }
+    Ok(TokenAccess { scope: scope.for_all_services(), requester })
 }
 
 impl ScopeWord {
@@ -73,6 +69,11 @@ impl ScopeWord {
             Self::Export => None,
         }
     }
+}
+
+fn looks_like_limit(word: &str) -> bool {
+    let key = word.split(':').next().unwrap_or_default();
+    ["services", "topics"].iter().any(|limit| key.eq_ignore_ascii_case(limit))
 }
 
 fn is_name(name: &str) -> bool {

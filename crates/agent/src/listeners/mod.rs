@@ -17,6 +17,11 @@ pub use self::published::{LISTENS_ONLY_ON, LocalAddress, in_words};
 /// The state of a TCP socket that listens.
 const LISTENING: &str = "0A";
 
+/// The states of a connection whose owner may still read.
+const OPEN: [&str; 3] = ["01", "04", "05"];
+
+const TCP_FILES: [&str; 2] = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
+
 /// The state of a UDP socket without a peer.
 const UNCONNECTED: &str = "07";
 
@@ -56,8 +61,7 @@ impl Listener {
 pub fn tcp() -> Vec<Listener> {
     // The listeners come first, so the machine's connections are not read.
     let listeners = |path| lines(path).map_while(|line| parse(&line, LISTENING));
-    let mut all: Vec<Listener> =
-        ["/proc/self/net/tcp", "/proc/self/net/tcp6"].into_iter().flat_map(listeners).collect();
+    let mut all: Vec<Listener> = TCP_FILES.into_iter().flat_map(listeners).collect();
     let ipv6_only: LazyCell<BTreeSet<u64>, _> = LazyCell::new(|| ipv6_only_listeners().into_iter().collect_tree());
     for one in &mut all {
         one.is_ipv6_only = one.addr.ip() == Ipv6Addr::UNSPECIFIED && ipv6_only.contains(&one.inode);
@@ -72,6 +76,18 @@ pub fn udp() -> Vec<Listener> {
         .flat_map(lines)
         .filter_map(|line| parse(&line, UNCONNECTED))
         .collect()
+}
+
+/// The user whose socket at `client` is connected to `server`. This reads all connections of the machine.
+pub fn owner_of_connection(client: SocketAddr, server: SocketAddr) -> Option<u32> {
+    let canonical = |end: SocketAddr| SocketAddr::new(end.ip().to_canonical(), end.port());
+    let owner = |line: String| {
+        let socket = OPEN.iter().find_map(|state| parse(&line, state))?;
+        let ends = [socket.addr, parse_address(line.split_whitespace().nth(2)?)?];
+        // A closed socket has no inode, and the kernel may name root as its user.
+        (ends == [client, server].map(canonical) && socket.inode != 0).then_some(socket.user)
+    };
+    TCP_FILES.into_iter().flat_map(lines).find_map(owner)
 }
 
 /// The inodes of all Unix sockets that listen.
@@ -116,19 +132,23 @@ fn lines(path: &str) -> impl Iterator<Item = String> {
 fn parse(line: &str, wanted: &str) -> Option<Listener> {
     let fields: Vec<&str> = line.split_whitespace().collect();
     let [_, local, _, state, queues, _, _, user, _, inode, ..] = fields[..] else { return None };
-    let (ip, port) = local.split_once(':').filter(|_| state == wanted)?;
-    // The address is printed in words of four bytes, each in the machine's byte order.
-    let word = |at: usize| Some(u32::from_str_radix(ip.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
-    let bytes = (0..ip.len()).step_by(8).map(word).collect::<Option<Vec<_>>>()?.concat();
-    let v4 = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from);
-    let ip = v4.or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from)).ok()?;
     Some(Listener {
-        addr: SocketAddr::new(ip.to_canonical(), u16::from_str_radix(port, 16).ok()?),
+        addr: parse_address(Some(local).filter(|_| state == wanted)?)?,
         queue_len: u32::from_str_radix(queues.split_once(':')?.1, 16).ok()?,
         inode: inode.parse().ok()?,
         user: user.parse().ok()?,
         is_ipv6_only: false,
     })
+}
+
+fn parse_address(text: &str) -> Option<SocketAddr> {
+    let (ip, port) = text.split_once(':')?;
+    // The address is printed in words of four bytes, each in the machine's byte order.
+    let word = |at: usize| Some(u32::from_str_radix(ip.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
+    let bytes = (0..ip.len()).step_by(8).map(word).collect::<Option<Vec<_>>>()?.concat();
+    let v4 = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from);
+    let ip = v4.or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from)).ok()?;
+    Some(SocketAddr::new(ip.to_canonical(), u16::from_str_radix(port, 16).ok()?))
 }
 
 #[cfg(test)]

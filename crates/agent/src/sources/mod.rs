@@ -17,8 +17,6 @@ mod twins;
 use std::io;
 use std::sync::{Arc, OnceLock};
 
-use tokio::runtime::Runtime;
-
 pub use self::client::{SourceAccess, SourceError, SourceUrl};
 pub use self::consul::{CONSUL_EXPORTS_MAX, CONSUL_SERVICES_MAX, ConsulConfig};
 pub use self::counters::SourceCounters;
@@ -32,6 +30,7 @@ pub use self::peer::PeerRegion;
 use self::source::Source;
 use crate::catalog::changes::Changes;
 use crate::fallback::Fallback;
+use crate::own_runtime::OwnRuntime;
 use tidings::registry::Registry;
 use tidings_core::effect::Input;
 use tidings_core::sources::{SourceKind, Statement};
@@ -66,7 +65,7 @@ pub struct SourcesConfig {
 pub struct Sources {
     counters: SourceCounters,
     /// `None` if there is nothing to run.
-    runtime: Option<Runtime>,
+    _runtime: Option<OwnRuntime>,
 }
 
 /// Starts the tasks of sources, and has what they share.
@@ -74,7 +73,7 @@ struct SourceTasks {
     registry: Registry,
     fallback: Fallback,
     counters: SourceCounters,
-    runtime: OnceLock<Runtime>,
+    runtime: OnceLock<OwnRuntime>,
     changes: OnceLock<Arc<Changes>>,
 }
 
@@ -117,7 +116,7 @@ impl Sources {
         if let Some(import) = config.kubernetes {
             tasks.import(&import.source_name(), SourceKind::Kubernetes, import.access.clone(), import)?;
         }
-        Ok(Self { counters: tasks.counters, runtime: tasks.runtime.into_inner() })
+        Ok(Self { counters: tasks.counters, _runtime: tasks.runtime.into_inner() })
     }
 
     /// What the imports and exports of this agent have done.
@@ -126,20 +125,12 @@ impl Sources {
     }
 }
 
-impl Drop for Sources {
-    fn drop(&mut self) {
-        // Dropping the runtime itself would block, which is not allowed in async code.
-        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
-    }
-}
-
 impl SourceTasks {
-    fn runtime(&self) -> io::Result<&Runtime> {
+    fn runtime(&self) -> io::Result<&OwnRuntime> {
         if let Some(runtime) = self.runtime.get() {
             return Ok(runtime);
         }
-        let mut builder = tokio::runtime::Builder::new_multi_thread();
-        let runtime = builder.worker_threads(1).thread_name("tidings sources").enable_all().build()?;
+        let runtime = OwnRuntime::with_threads("tidings sources", 1)?;
         Ok(self.runtime.get_or_init(|| runtime))
     }
 

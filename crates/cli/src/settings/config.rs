@@ -309,7 +309,10 @@ fn line(setting: &Arg, merged: &MergedArguments, matches: &ArgMatches) -> String
         let has_secret = service.checks.iter().any(|check| check.kind.secret_part().is_some());
         if has_secret { without_secrets(&key, &text) } else { text }
     };
-    let values = if key == "service" { services(merged).map(shown).collect() } else { texts(setting, merged, matches) };
+    let values: Vec<String> = match key.as_str() {
+        "service" => services(merged).map(shown).collect(),
+        _ => texts(setting, merged, matches).iter().map(|value| without_secrets(&key, value)).collect(),
+    };
     let quoted = |value: &String| serde_json::to_string(value).expect("text is always written");
     match values.as_slice() {
         [] => format!("# {key} is not set"),

@@ -3,7 +3,7 @@
 
 use clap::builder::ValueParser;
 use clap::{Arg, ArgAction, Command};
-use tidings_agent_runtime::checks::url;
+use tidings_core::secrets;
 
 /// Returns every setting: the arguments of `tidings node` and the global ones.
 pub(crate) fn settings(command: &Command) -> Vec<Arg> {
@@ -53,7 +53,7 @@ pub(crate) fn without_secrets(key: &str, value: &str) -> String {
         _ if key == "check" => "...".to_owned(),
         _ => match value.split_once("exec:") {
             Some((before, _)) => format!("{before}exec:..."),
-            None if value.contains("://") && !key.starts_with("service") => url::without_secrets(value),
+            None if value.contains("://") && !key.starts_with("service") => secrets::without_secrets(value),
             None => value.to_owned(),
         },
     }

@@ -65,16 +65,16 @@ pub struct Output {
 }
 
 impl Output {
-    pub fn start() -> Self {
+    pub fn start() -> std::io::Result<Self> {
         // Standard output is not locked between texts, because `tidings top` writes to it directly.
         Self::to(std::io::stdout())
     }
 
     /// Writes to `sink` in place of standard output.
-    pub fn to(mut sink: impl Write + Send + 'static) -> Self {
+    pub fn to(mut sink: impl Write + Send + 'static) -> std::io::Result<Self> {
         let (texts, mut waiting) = mpsc::channel::<String>(OUTPUT_WAITING_MAX);
         let (tell_end, end) = oneshot::channel();
-        std::thread::spawn(move || {
+        std::thread::Builder::new().spawn(move || {
             let mut result = Ok(());
             while result.is_ok() {
                 let Some(mut text) = waiting.blocking_recv() else { break };
@@ -89,8 +89,8 @@ impl Output {
             // closed.
             let _ = tell_end.send(result);
             drop(waiting);
-        });
-        Self { texts, end }
+        })?;
+        Ok(Self { texts, end })
     }
 
     /// Writes a line. `line` must not contain a line break.

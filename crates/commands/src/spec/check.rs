@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use tidings_core::grammar::parse_bool;
+use tidings_core::secrets::without_secrets;
 use tidings_registrations::ServiceDefinition;
-use tidings_registrations::checks::url::without_secrets;
 use tidings_registrations::checks::{
     AliasCheck, Check, CheckError, CheckKind, CommandLine, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
 };

@@ -33,6 +33,7 @@ use tidings_agent_runtime::http::content_negotiation::{quality, ranges};
 use tidings_agent_runtime::http::error_response::{ErrorResponse, with_type};
 use tidings_agent_runtime::http::query::QueryString;
 use tidings_core::collect::CollectTree as _;
+use tidings_core::records::Instance;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{Service, ServiceInstance};
 
@@ -57,19 +58,28 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         };
         all.into_iter().fold(Router::new(), add)
     };
-    let api =
-        Arc::new(EurekaApi { http: Arc::clone(http), listings: ByMachine::default(), warnings: WarningLog::default() });
+    let api = Arc::new(EurekaApi {
+        http: Arc::clone(http),
+        listings: ByMachine::default(),
+        own_listings: Mutex::default(),
+        warnings: WarningLog::default(),
+    });
     // Clients append paths to their configured address, so that address cannot end with a query string. Instead, the
     // parameters can be a part of its path.
     Router::new().nest("/eureka", routes()).nest("/eureka/{parameters}", routes()).with_state(api)
 }
+
+/// The most other machines that find their own instances on loopback. Each takes a listing of the whole catalog.
+const LOOPBACK_MACHINES_MAX: usize = 16;
 
 type MachineListings = (CallerMachine, Mutex<BTreeMap<LookupRegion, EurekaListing>>);
 
 /// What all requests share.
 struct EurekaApi {
     http: Arc<HttpState>,
-    listings: ByMachine<MachineListings>,
+    listings: ByMachine<Arc<MachineListings>>,
+    /// Those of the other machines that have registered an instance on loopback, the latest last.
+    own_listings: Mutex<Vec<Arc<MachineListings>>>,
     warnings: WarningLog,
 }
 
@@ -87,13 +97,29 @@ impl EurekaApi {
     }
 
     /// The listings for this task's client, and the machine that they are made for.
-    fn listings(&self) -> &MachineListings {
-        self.listings.of(caller(), |machine| (machine, Mutex::default()))
+    fn listings(&self) -> Arc<MachineListings> {
+        let own = self.own_listings.lock().unwrap_or_else(PoisonError::into_inner);
+        let shared = || self.listings.of(caller(), |machine| Arc::new((machine, Mutex::default())));
+        Arc::clone(own.iter().find(|listings| listings.0 == caller()).unwrap_or_else(shared))
+    }
+
+    /// A client on another machine that registers or renews an instance on loopback gets listings of its own.
+    fn note_instance_of_client(&self, instance: &Instance) {
+        if caller() == CallerMachine::Own || !instance.address.host.is_loopback() {
+            return;
+        }
+        let mut own = self.own_listings.lock().unwrap_or_else(PoisonError::into_inner);
+        let earlier = own.extract_if(.., |listings| listings.0 == caller()).next();
+        own.push(earlier.unwrap_or_else(|| Arc::new((caller(), Mutex::default()))));
+        if own.len() > LOOPBACK_MACHINES_MAX {
+            own.remove(0);
+        }
     }
 
     /// The services as the listings of this task's client have them.
     fn for_client(&self, services: &[Arc<Service>]) -> Vec<Arc<Service>> {
-        services.iter().map(|service| service.seen_from(self.listings().0).with_whole_weights()).collect()
+        let machine = self.listings().0;
+        services.iter().map(|service| service.seen_from(machine).with_whole_weights()).collect()
     }
 
     /// Calls `read` with the current listing of each region that a request asks for, and with the request's scope.
@@ -104,7 +130,7 @@ impl EurekaApi {
         mut read: impl FnMut(&EurekaListing, &LookupScope),
     ) -> Result<(), ErrorResponse> {
         let (scope, regions) = (named.scope(&self.http, query)?, self.regions(&named.parameters(query)?));
-        let (machine, listings) = self.listings();
+        let (machine, listings) = &*self.listings();
         let mut listings = listings.lock().unwrap_or_else(PoisonError::into_inner);
         listings
             .retain(|region, _| !matches!(region, LookupRegion::Named(name) if !self.http.reader.knows_region(name)));

@@ -46,6 +46,7 @@ pub(super) async fn register(
     for vip in details.vip.split(',').chain(details.secure_vip.split(',')).filter(|vip| !vip.is_empty()) {
         require_service(&vip.to_lowercase())?;
     }
+    api.note_instance_of_client(&instance);
     if http.services.instance(&instance.id).is_some_and(|local| is_newer(&local.instance, &details)) {
         http.services.renew_lease(&instance.id).await?;
         return Ok(StatusCode::NO_CONTENT);
@@ -69,7 +70,8 @@ pub(super) async fn heartbeat(
 ) -> Result<(), ErrorResponse> {
     let id = local_id(&named.app, &named.id);
     take_over_if_drained(&api.http, &id).await?;
-    let details = api.http.services.instance(&id).and_then(|local| EurekaDetails::of(&local.instance));
+    let local = api.http.services.instance(&id).inspect(|local| api.note_instance_of_client(&local.instance));
+    let details = local.and_then(|local| EurekaDetails::of(&local.instance));
     let details = details
         .ok_or_else(|| ErrorResponse::not_found(format!("no client of Eureka has registered {:?} here", named.id)))?;
     let dirty_ms = query.text("lastDirtyTimestamp").and_then(|text| text.parse::<u64>().ok());

@@ -33,12 +33,20 @@ pub(super) async fn owner(
     let owners = KeyOwners::of(&service, &Selector::new().namespace(namespace).group(group));
     let owner = InstanceRef::of(owners.owner_of(key.as_bytes()).map_err(no_owner)?.ok_or_else(nobody)?);
     let service = for_caller(service);
-    let owner = listed(&service).find(|one| InstanceRef::of(one) == owner && one.is_healthy());
+    let owner = listed(&service).find(|one| InstanceRef::of(one) == owner).ok_or_else(nobody)?;
+    if !owner.is_healthy() {
+        let (instance, member) = (&owner.instance, &owner.member.name);
+        return Err(ErrorResponse::not_found(format!(
+            "the owner of the key is {} of {member}, but its address {} is on the loopback of another machine; ask \
+             there, or let the workers register addresses that other machines reach",
+            instance.id, instance.address
+        )));
+    }
     Ok(ok(&KeyOwnerJson {
         stale: api.http.why_outdated().is_some(),
         service: Arc::clone(service.name()),
         key: key.to_owned(),
-        owner: json::instance_json(&api.http, owner.ok_or_else(nobody)?),
+        owner: json::instance_json(&api.http, owner),
     }))
 }
 

@@ -6,8 +6,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::error::{check_bytes, check_parts};
-use super::url::{CheckUrl, without_secrets};
+use super::url::CheckUrl;
 use super::{CHECK_TEXT_BYTES_MAX, CheckError, TlsVerification};
+use tidings_core::secrets::without_secrets;
 
 /// The request of an HTTP check. The `Debug` output contains no secrets.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -114,20 +115,6 @@ mod tests {
 
     #[test]
     fn a_password_in_an_address_is_never_shown() {
-        for (url, shown) in [
-            ("http://user:secret@h:80/a?b", "http://...@h:80/a?..."),
-            ("https://secret@h", "https://...@h"),
-            ("http://a:secret@b:secret@h/x@y", "http://...@h/x@y"),
-            ("http://h/a@b", "http://h/a@b"),
-            ("http://h?to=a@b&c2VjcmV0==#x", "http://h?to=...&..."),
-            ("user:secret@h", "...@h"),
-            ("//user:secret@h", "//...@h"),
-            ("http://user:sec/ret@h/", "http://...@h/"),
-            ("/a@b", "/a@b"),
-            ("no address", "no address"),
-        ] {
-            assert_eq!(without_secrets(url), shown);
-        }
         let mut http = HttpCheck::new("http://user:secret@h/");
         http.headers.insert("Authorization".into(), vec!["Bearer secret".into()]);
         http.body = "secret".into();

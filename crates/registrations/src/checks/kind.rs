@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::error::{check_bytes, check_endpoint, check_parts, check_span};
+use super::url::CheckUrl;
 use super::{CHECK_NAME_BYTES_MAX, CHECK_TEXT_BYTES_MAX, CheckError, CheckOutcome, HttpCheck};
 
 /// What a check does to get its result.
@@ -86,11 +87,15 @@ impl CheckKind {
 
     /// Names the first part of the request that may hold a secret.
     pub fn secret_part(&self) -> Option<&'static str> {
+        let has_secret = |url: CheckUrl| url.credentials().is_some() || url.parameters().next().is_some();
         match self {
-            Self::Http(http) if http.shown_url() != http.url => Some("a URL with a user or a query"),
+            Self::Http(http) if CheckUrl::parse(&http.url).ok().is_none_or(has_secret) => {
+                Some("a URL with a user or a query")
+            }
             Self::Http(http) if !http.headers.is_empty() => Some("headers"),
             Self::Http(http) if !http.body.is_empty() => Some("a body"),
             Self::Udp(udp) if !udp.payload.is_empty() => Some("a payload"),
+            Self::Command(command) if !command.args.is_empty() => Some("arguments"),
             _ => None,
         }
     }

@@ -3,8 +3,6 @@
 //! The crate `url` follows the rules of browsers. It would refuse an empty host and the host `web.1`, and rewrite the
 //! path that the check was given.
 
-use std::borrow::Cow;
-
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 
 /// The host that an empty one stands for, as in Go.
@@ -118,30 +116,6 @@ impl UrlOrigin {
     /// The value of the header `Host`.
     pub fn host_header(&self) -> String {
         if self.port == default_port(self.is_tls) { self.host.clone() } else { format!("{}:{}", self.host, self.port) }
-    }
-}
-
-/// Replaces the user, the password and the values of the query in a URL by three dots.
-pub fn without_secrets(url: &str) -> String {
-    let url = without_user(url);
-    let (front, Some(query)) = split(split(&url, '#').0, '?') else { return url.into_owned() };
-    let hidden = |pair: &str| match pair.split_once('=') {
-        // A token in Base64 may end with its padding.
-        Some((name, value)) if !value.trim_matches('=').is_empty() => format!("{name}=..."),
-        _ => "...".to_owned(),
-    };
-    format!("{front}?{}", query.split('&').map(hidden).collect::<Vec<_>>().join("&"))
-}
-
-fn without_user(url: &str) -> Cow<'_, str> {
-    let start = if url.starts_with("//") { 2 } else { url.find("://").map_or(0, |colon| colon + 3) };
-    let (scheme, rest) = url.split_at(start);
-    let authority = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];
-    // A password with a slash ends the authority early, and its beginning then stands in the place of the port.
-    let searched = if user_and_origin(false, authority).is_ok() { authority } else { rest };
-    match searched.rfind('@') {
-        Some(at) => Cow::Owned(format!("{scheme}...{}", &rest[at..])),
-        None => Cow::Borrowed(url),
     }
 }
 
@@ -261,7 +235,7 @@ mod tests {
 
         #[test]
         fn a_request_holds_the_target_of_any_redirection(location in "(http:|//|\\.\\.|[/:@?#%. ]|[ -~]|\\PC){0,20}") {
-            let _ = without_secrets(&location);
+            let _ = tidings_core::secrets::without_secrets(&location);
             if let Ok(url) = CheckUrl::parse("http://a/b").expect("it is a URL").resolve(&location) {
                 prop_assert!(url.request_target().parse::<http::Uri>().is_ok(), "{}", url.request_target());
             }

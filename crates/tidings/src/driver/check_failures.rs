@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::check_runner::HealthCheckResult;
 use crate::host::clock::unix_ms;
 use tidings_core::records::Key;
+use tidings_core::secrets::without_secrets;
 use tidings_core::wire::StoryStep;
 
 const FAILURES_KEPT: usize = 256;
@@ -31,7 +32,8 @@ impl CheckFailures {
         all.iter_mut().filter(|one| one.instance == *instance).for_each(|one| _ = one.ended_ms.get_or_insert(now_ms));
         if let Err(error) = outcome {
             all.truncate(FAILURES_KEPT - 1);
-            let error = without_secrets(error).chars().take(ERROR_CHARS_MAX).collect();
+            let one_line = error.split_whitespace().collect::<Vec<_>>().join(" ");
+            let error = without_secrets(&one_line).chars().take(ERROR_CHARS_MAX).collect();
             all.push_front(CheckFailure { instance: instance.clone(), began_ms: now_ms, ended_ms: None, error });
         }
     }
@@ -51,42 +53,5 @@ impl CheckFailures {
 
     fn lock(&self) -> MutexGuard<'_, VecDeque<CheckFailure>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// The error in one line. Client libraries quote URLs and connection strings, so the credentials and the query of a URL
-/// are hidden, and so is the value of each `key=value`.
-fn without_secrets(error: &str) -> String {
-    let hidden = |word: &str| match (word.split_once("://"), word.split_once('=')) {
-        (Some((scheme, rest)), _) if !scheme.contains('=') => format!("{scheme}://{}", without_credentials(rest)),
-        (_, Some((key, _))) => format!("{key}=***"),
-        _ => word.to_owned(),
-    };
-    error.split_whitespace().map(hidden).collect::<Vec<_>>().join(" ")
-}
-
-/// The host and the path of a URL without its scheme.
-fn without_credentials(url: &str) -> String {
-    let (place, rest) = url.split_at(url.find(['?', ';', '#', '=']).unwrap_or(url.len()));
-    let query = rest.get(..1).map(|mark| format!("{mark}***")).unwrap_or_default();
-    match place.rsplit_once('@') {
-        // The rest may begin within the password.
-        _ if rest.contains('@') => "***".to_owned(),
-        Some((_, host)) => format!("***@{host}{query}"),
-        None => format!("{place}{query}"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_credentials_and_the_query_of_a_url_are_hidden() {
-        let error = "no answer from\npostgres://shop:p@ss@db/orders?sslkey=k or http://a/b?user=me@x&token=t, at all";
-        assert_eq!(without_secrets(error), "no answer from postgres://***@db/orders?*** or http://*** at all");
-        assert_eq!(without_secrets("bad login: password=hunter2 at db"), "bad login: password=*** at db");
-        let others = "jdbc:sqlserver://db;user=sa;password=hunter2 http://h/cb#token=t http://h/key=k";
-        assert_eq!(without_secrets(others), "jdbc:sqlserver://db;*** http://h/cb#*** http://h/key=***");
     }
 }

@@ -5,6 +5,7 @@ use tokio::task::AbortHandle;
 use super::check_runner::HealthCheckResult;
 use crate::NODE_LOG;
 use tidings_core::records::Key;
+use tidings_core::secrets::without_secrets;
 
 /// The state of a running check. Dropping it ends the check.
 #[derive(Debug)]
@@ -27,7 +28,9 @@ impl CheckStatus {
     /// Takes a result, and logs it if it differs from the last one.
     pub(super) fn note(&mut self, instance: &Key, outcome: &HealthCheckResult) {
         match (outcome, self.is_failing) {
-            (Err(error), false) => tracing::warn!(target: NODE_LOG, %instance, ?error, "the health check fails"),
+            (Err(error), false) => {
+                tracing::warn!(target: NODE_LOG, %instance, error = ?without_secrets(error), "the health check fails")
+            }
             (Ok(()), true) => tracing::info!(target: NODE_LOG, %instance, "the health check passes again"),
             _ => {}
         }

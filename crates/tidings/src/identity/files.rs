@@ -15,7 +15,7 @@ use super::IdentityError;
 use crate::NODE_LOG;
 use crate::host::clock::unix_s;
 use crate::trust::key_file::mode_if_exposed;
-use crate::trust::tls::ring_algorithms;
+use crate::trust::tls::all_algorithms;
 use crate::trust::tls::{PemError, certificates, private_key, reset_secret};
 use tidings_core::identity::{Attestation, Authorities, CertificateError, Certified, oddities_of};
 
@@ -148,7 +148,7 @@ impl FolderContent {
     pub(super) fn parse(&self, dir: &Path, cluster: &str) -> Result<IdentityFiles, IdentityError> {
         let authorities = Authorities::new(cluster, &self.authorities);
         let authorities = authorities.map_err(|error| invalid(dir, format!("ca.crt: {error}")))?;
-        let with_key = |chain: &[_]| CertifiedKey::from_der(chain.to_vec(), self.key.clone_key(), &ring_algorithms());
+        let with_key = |chain: &[_]| CertifiedKey::from_der(chain.to_vec(), self.key.clone_key(), &all_algorithms());
         let key = match with_key(&self.chain) {
             Ok(key) => Arc::new(key),
             Err(rustls::Error::InconsistentKeys(_)) if self.chain.chunks(1).any(|one| with_key(one).is_ok()) => {

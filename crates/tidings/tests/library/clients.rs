@@ -49,7 +49,7 @@ fn serve(listener: TcpListener, app: Router) {
 }
 
 fn settings() -> reqwest::ClientBuilder {
-    let _ = tidings::internal::tls::ring_algorithms().install_default();
+    let _ = tidings::internal::tls::all_algorithms().install_default();
     reqwest::Client::builder().no_proxy().tls_certs_only([])
 }
 
@@ -222,7 +222,7 @@ async fn reqwest_checks_the_name_of_the_service_in_the_certificate() {
         let own = rcgen::generate_simple_self_signed([certified.to_owned()]).unwrap();
         let root = reqwest::Certificate::from_der(own.cert.der()).unwrap();
         let key = own.signing_key.serialize_der().try_into().unwrap();
-        let config = rustls::ServerConfig::builder_with_provider(tidings::internal::tls::ring_algorithms().into());
+        let config = rustls::ServerConfig::builder_with_provider(tidings::internal::tls::all_algorithms().into());
         let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
         let config = Arc::new(config.with_single_cert(vec![own.cert.der().clone()], key).unwrap());
         let (_cluster, shop) = cluster(|_, listener| {

@@ -136,7 +136,7 @@ pub(super) struct JsonLines(Arc<Mutex<Vec<u8>>>);
 impl JsonLines {
     pub(super) fn follow(registry: &Registry) -> Self {
         let (lines, registry) = (Self::default(), registry.scoped(LookupScope::all()));
-        let output = Output::to(lines.clone());
+        let output = Output::to(lines.clone()).unwrap();
         tokio::spawn(async move {
             let (cluster, name, peer) = ("test".into(), Arc::clone(registry.name()), registry.peer());
             let me = OwnMember { cluster, name, peer, is_insecure: false, http: None, dns: None };

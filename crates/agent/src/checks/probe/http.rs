@@ -7,10 +7,11 @@ use hyper::{Method, Request, StatusCode};
 
 use super::{NotRun, RunError, connect};
 use crate::checks::secrets::{CheckSecrets, repeats_query};
-use crate::checks::url::{CheckUrl, UrlOrigin, without_secrets};
+use crate::checks::url::{CheckUrl, UrlOrigin};
 use crate::checks::{CheckOutcome, HttpCheck, OUTPUT_BYTES_MAX};
 use crate::connector::{self, HTTP1, ResponseBody};
 use crate::http::local_user::CHECK_HEADER;
+use tidings_core::secrets::without_secrets;
 
 /// The maximum number of redirections that one run follows.
 const REDIRECTS_MAX: usize = 10;

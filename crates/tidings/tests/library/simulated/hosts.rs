@@ -164,7 +164,7 @@ fn what_cannot_be_simulated_is_refused() {
     let a = simulation.member("a");
     assert!(catch_unwind(AssertUnwindSafe(|| a.service("web"))).is_err(), "it would get the real clock");
 
-    let _ = tidings::internal::tls::ring_algorithms().install_default();
+    let _ = tidings::internal::tls::all_algorithms().install_default();
     let by_name = tidings::select::reqwest::ByName::new(&simulation.member("a"), reqwest::Client::builder);
     let error = simulation.run_on("a", async { by_name.into_client().unwrap().get("http://web/").send().await });
     assert!(format!("{:?}", error.unwrap_err()).contains("use HttpClient"));
