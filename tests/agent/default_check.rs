@@ -16,10 +16,9 @@ fn agent(default_check: &str, more: &[&str]) -> (Process, String) {
     Process::agent("a", &[&["--default-check", default_check], more].concat())
 }
 
-fn register(http: &str, spec: &str) -> String {
-    let (code, printed, errors) = output(&mut tidings_at(http, &["register", spec]));
+fn register(http: &str, spec: &str) {
+    let (code, _, errors) = output(&mut tidings_at(http, &["register", spec]));
     assert_eq!(code, Some(0), "{errors}");
-    printed + &errors
 }
 
 fn status(http: &str, service: &str) -> String {
@@ -34,7 +33,8 @@ fn status(http: &str, service: &str) -> String {
 fn an_instance_is_starting_until_its_port_opens_and_critical_when_that_closes() {
     let (_agent, http) = agent("true", &[]);
     let port = reserve();
-    register(&http, &format!("name=web,addr={}", port.addr));
+    let said = output(tidings_at(&http, &["register", "web", &port.addr.to_string()]).args(["--output", "table"])).1;
+    assert!(said.contains("starting until its port is open"), "{said}");
     assert_eq!(status(&http, "web"), "starting");
     let (_, why, _) = output(&mut tidings_at(&http, &["explain", "web"]));
     assert!(why.contains("check=none") && why.contains("--default-check false"), "{why}");

@@ -191,6 +191,18 @@ fn an_agent_says_why_it_waits_and_one_command_ends_the_wait() {
     Agent::start("a", dir.path(), &[]).assert_says_no_such_service();
 }
 
+#[test]
+fn that_command_also_ends_a_join_in_the_background() {
+    let (_silent, seed) = silent();
+    let port = crate::support::port::reserve();
+    let http = port.addr.to_string();
+    let _a = Process::start(&mut node("a", &["--http", &http, "--join", &seed, "--join-policy", "background"]));
+    let is_ready = || request(&http, "GET", "/readyz", "", &Value::Null).map(|(status, _)| status == 200);
+    block_on(eventually("it waits", async || is_ready() == Some(false)));
+    assert_eq!(output(&mut tidings_at(&http, &["forget", "--unreachable", "--force"])).0, Some(0));
+    block_on(eventually("it is ready", async || is_ready() == Some(true)));
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn a_member_of_this_machine_whose_port_refuses_is_not_awaited() {

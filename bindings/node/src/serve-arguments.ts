@@ -14,9 +14,27 @@ const TIMEOUT_MAX = 2 ** 31 - 1;
 
 /** The compiler requires each option here, also those of `register`. */
 const OPTIONS = Object.keys({
-  ...{ port: true, timeout: true, endsAt: true, signal: true, onRegistered: true, onDraining: true },
-  ...{ id: true, host: true, status: true, weight: true, version: true, tags: true, meta: true, ports: true },
-  ...{ namespace: true, group: true, zone: true, protocol: true, check: true, checkEvery: true, checkTimeout: true },
+  port: true,
+  timeout: true,
+  endsAt: true,
+  signal: true,
+  onRegistered: true,
+  onDraining: true,
+  id: true,
+  host: true,
+  status: true,
+  weight: true,
+  version: true,
+  tags: true,
+  meta: true,
+  ports: true,
+  namespace: true,
+  group: true,
+  zone: true,
+  protocol: true,
+  check: true,
+  checkEvery: true,
+  checkTimeout: true,
 } satisfies Record<keyof ServeOptions, true>);
 
 export function checkArguments(member: Member, server: unknown, options: ServeOptions): void {

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::ops::Deref;
-use std::thread;
+use std::thread::{self, ScopedJoinHandle};
 
 use tokio::runtime::{Builder, Runtime};
 
@@ -15,7 +15,8 @@ impl OwnRuntime {
     pub fn with_threads(name: &str, count: usize) -> io::Result<Self> {
         let build = || Builder::new_multi_thread().worker_threads(count).thread_name(name).enable_all().build();
         // If no thread can be started, tokio drops the unfinished runtime, which it allows only outside of a task.
-        let built = thread::scope(|scope| thread::Builder::new().spawn_scoped(scope, build).map(|one| one.join()))?;
+        let built =
+            thread::scope(|scope| thread::Builder::new().spawn_scoped(scope, build).map(ScopedJoinHandle::join))?;
         let runtime = built.unwrap_or_else(|_| Err(io::Error::other("the system starts no further thread")))?;
         Ok(Self(Some(runtime)))
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::agent::PortState;
-use crate::checks::{Check, CheckKind, CheckOutcome, Level, LevelTracker, LevelUpdate};
+use crate::checks::{Check, CheckKind, CheckOutcome, Level, LevelTracker, LevelUpdate, OUTPUT_BYTES_MAX};
 use crate::definition::Origin;
 use crate::last_run::Absence;
 use crate::saved::{SavedCheck, SavedLevel};
@@ -358,7 +358,8 @@ impl CheckState {
 
     /// Every output passes through here, so no reader gets one with its secrets.
     fn set_output(&mut self, output: &str, output_revision: &mut u64) {
-        let output = without_secrets(output);
+        let mut output = without_secrets(output);
+        output.truncate(output.floor_char_boundary(OUTPUT_BYTES_MAX));
         if *self.output != *output {
             self.output = Arc::from(output);
             *output_revision += 1;

@@ -13,7 +13,7 @@ from row import LOST_WITH_THE_DATA, Row
 from tools import need, turn
 
 LINES = {4: LINE_4, 5: LINE_5}
-DUBBO = {**LINE_4, "dubbo": "3.3.6"}
+DUBBO = {**LINE_4, "dubbo": "3.3.8"}
 
 # Spring's balancer keeps each list for this long.
 CACHE_S = 35
@@ -117,7 +117,7 @@ ROWS = [
     *[tuned_row(api) for api in ("eureka", "consul", "zookeeper")],
     *[dubbo_row(api, protocol) for api in ("zookeeper", "nacos") for protocol in ("dubbo", "tri")],
     *[dubbo_row(api, "dubbo", mode) for api in ("zookeeper", "nacos") for mode in ("instance", "interface")],
-    nacos_row("3.2.1"),
+    nacos_row("3.3.2"),
     nacos_row("2.5.2"),
     nacos_row("1.4.8", poll_s=1),
 ]

@@ -133,7 +133,7 @@ fn parse(line: &str, wanted: &str) -> Option<Listener> {
     let fields: Vec<&str> = line.split_whitespace().collect();
     let [_, local, _, state, queues, _, _, user, _, inode, ..] = fields[..] else { return None };
     Some(Listener {
-        addr: parse_address(Some(local).filter(|_| state == wanted)?)?,
+        addr: parse_address((state == wanted).then_some(local)?)?,
         queue_len: u32::from_str_radix(queues.split_once(':')?.1, 16).ok()?,
         inode: inode.parse().ok()?,
         user: user.parse().ok()?,

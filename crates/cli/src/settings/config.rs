@@ -24,6 +24,7 @@ use super::spelling::variable;
 use super::validate::validate;
 use crate::member::dev::with_default_name;
 use crate::{Cli, CliCommand};
+use tidings_agent_runtime::checks::CheckKind;
 use tidings_agent_runtime::services::ServiceDefinition;
 use tidings_commands::exit::{CliFailure, Exit};
 use tidings_commands::output::table::ESTIMATE_NOTE;
@@ -306,7 +307,10 @@ fn show(merged: &MergedArguments, has_origin: bool) -> Result<String, CliFailure
 fn line(setting: &Arg, merged: &MergedArguments, matches: &ArgMatches) -> String {
     let key = key(setting);
     let shown = |(text, service): (String, &ServiceDefinition)| {
-        let has_secret = service.checks.iter().any(|check| check.kind.secret_part().is_some());
+        let has_secret = service.checks.iter().any(|check| match &check.kind {
+            CheckKind::Http(http) if http.shown_url() != http.url => true,
+            kind => kind.secret_part().is_some(),
+        });
         if has_secret { without_secrets(&key, &text) } else { text }
     };
     let values: Vec<String> = match key.as_str() {

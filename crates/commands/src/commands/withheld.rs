@@ -49,7 +49,7 @@ enum WithheldSubcommand {
     Register(WithheldChoiceArgs),
     /// Delete withheld entries at this agent
     Discard(WithheldChoiceArgs),
-    /// Use the members, shared instances and rules that the agent last set aside as those of another cluster
+    /// Take the state of an earlier cluster into use again; if that still runs with the same key, the clusters merge
     Release,
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hyper::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tidings_core::records::Instance;
+use tidings_core::records::{Instance, InstanceStatus};
 use tidings_registrations::ServiceDefinition;
 
 use super::answer::Answer;
@@ -265,7 +265,10 @@ pub(super) async fn register(args: RegisterArgs, output: &Output) -> Result<(), 
         api.send(Method::POST, "/v2/registrations", Some(&wish), Duration::ZERO).await?;
     let record = &answer.registration.record;
     let kept = if answer.registration.kept { "" } else { "; the agent has no data directory: a restart loses it" };
-    show_result(&answer, &format!("registered {}, {}{kept}", record.id.as_str(), record.status.as_str()), &screen).await
+    let awaits_port = record.status == InstanceStatus::Starting && definition.instance.status != record.status;
+    let why = if awaits_port { " until its port is open; a placeholder needs --check none" } else { "" };
+    let text = format!("registered {}, {}{why}{kept}", record.id.as_str(), record.status.as_str());
+    show_result(&answer, &text, &screen).await
 }
 
 /// The answer to a change of an instance that stays registered.

@@ -16,6 +16,7 @@ use tidings_agent_runtime::http::query::QueryString;
 use tidings_core::effect::InputError;
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::node::FORGETS_MAX;
+use tidings_core::view::Status;
 
 /// How many members an error names.
 const NAMED_MAX: usize = 5;
@@ -38,7 +39,8 @@ pub(super) async fn unreachable(
         return Err(refused(with_advice(&InputError::NotForgotten(ForgetRefusal::CutOff))));
     }
     let lost = lost_members(&http, is_forced);
-    if is_forced && http.fallback.end().await {
+    let is_joining_alone = http.registry.status() == Status::Joining && http.reader.members().len() <= 1;
+    if is_forced && (http.fallback.end().await || is_joining_alone) {
         http.registry.seam().forget_saved_members()?;
         return Ok(done("the agent no longer waits for other members".to_owned()));
     }

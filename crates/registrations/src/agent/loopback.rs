@@ -43,8 +43,8 @@ impl AgentWrites {
             return self.refusing.get(address).map(ToString::to_string);
         }
         Some(format!(
-            "nothing listens at {} yet; for a placeholder or a forwarded UDP port, register it with check=none, or \
-             start the agent with --default-check false",
+            "nothing listens at {}: start its program, or for a placeholder or a forwarded UDP port, register it with \
+             check=none or start the agent with --default-check false",
             address.published_at(self.own.address())
         ))
     }

@@ -29,7 +29,7 @@ impl CheckStatus {
     pub(super) fn note(&mut self, instance: &Key, outcome: &HealthCheckResult) {
         match (outcome, self.is_failing) {
             (Err(error), false) => {
-                tracing::warn!(target: NODE_LOG, %instance, error = ?without_secrets(error), "the health check fails")
+                tracing::warn!(target: NODE_LOG, %instance, error = ?without_secrets(error), "the health check fails");
             }
             (Ok(()), true) => tracing::info!(target: NODE_LOG, %instance, "the health check passes again"),
             _ => {}

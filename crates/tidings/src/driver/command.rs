@@ -83,7 +83,7 @@ pub(crate) enum DriverCommand {
     SetRestart(RestartPhase),
     /// Takes all state that is set aside into use.
     ReleaseAside(oneshot::Sender<Result<(), crate::store::data_dir::DataDirError>>),
-    /// Stops saving the members that this start has not met.
+    /// Stops saving the members that this start has not met, and waits for no join.
     ForgetSavedMembers,
     /// Publish the inputs of an importer, and report their results.
     Import(Vec<Input<'static>>, oneshot::Sender<Vec<Result<(), InputError>>>),

@@ -576,6 +576,7 @@ impl Driver {
                 if let Some(data_dir) = &mut self.data_dir {
                     data_dir.forget_unmet(self.shared.clock.now(), &self.effects);
                 }
+                self.effects.start_alone();
             }
             DriverCommand::Stats(done) => {
                 let mut stats = self.effects.stats();

@@ -19,7 +19,7 @@ RESOLVE = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpa
 THRIFT = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms128m", "-Xmx256m"]
 THRIFT += ["-XX:-UsePerfData", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
 
-LINE_4 = {"boot": "3.5.16", "cloud": "2025.0.0", "jackson": "com.fasterxml.jackson", "alibaba": "2025.0.0.0"}
+LINE_4 = {"boot": "3.5.16", "cloud": "2025.0.3", "jackson": "com.fasterxml.jackson", "alibaba": "2025.0.0.0"}
 LINE_5 = {"boot": "4.2.1", "cloud": "2026.0.1", "jackson": "tools.jackson"}
 
 SPRING_PARTS = ["demo/Arguments.java", "demo/Calls.java", "application.properties"]

@@ -9,7 +9,7 @@ import signal
 import socket
 import time
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, cast
 
 from tidings._base_member import starting
 from tidings._errors import InvalidError, StoppedError, TidingsError
@@ -18,7 +18,7 @@ from tidings._gunicorn.worker import Workers
 from tidings._member import Member, Registration
 from tidings._process import logger, process
 from tidings._threads import on_thread
-from tidings._types import InstanceFields
+from tidings._types import InstanceFields, RegisterOptions
 from tidings._waiting import wait
 
 # The settings that only one process can have at a time.
@@ -96,7 +96,7 @@ class Master:
         if not self._is_serving:
             fields["status"] = "starting"
         host, port = self._bound
-        instance = Registration(wait(member._begin_register(self._offer.service, port, {**fields}, host)))
+        instance = Registration(wait(member._begin_register(self._offer.service, port, cast("RegisterOptions", fields), host)))
         self._arbiter.log.info("tidings: %s has registered %s", member.name, instance.id)
         if self._is_serving:
             self._add_check(member, instance)

@@ -15,7 +15,6 @@ pub(super) fn with_own_text_marked(mut source: String, syntax: &SyntaxConfig) ->
     let mut insertions = Vec::new();
     // The start of each open bracket, and whether it is that of a slice.
     let mut open: Vec<(u32, bool)> = Vec::new();
-    let mut follows_pipe = false;
     // Literals that follow each other are one text.
     for run in tokens.chunk_by(|one, next| literal(&one.0).and(literal(&next.0)).is_some()) {
         let (token, span) = &run[0];
@@ -23,8 +22,6 @@ pub(super) fn with_own_text_marked(mut source: String, syntax: &SyntaxConfig) ->
             _ if run.iter().filter_map(|one| literal(&one.0)).any(|text| text.contains(is_special)) => {
                 insertions.extend([(span.start_offset, "("), (run[run.len() - 1].1.end_offset, "|safe)")]);
             }
-            // The spaces that this filter adds to a member's text are the template's own.
-            Token::Ident("indent") if follows_pipe => insertions.push((span.start_offset, "before_indent|")),
             Token::BracketOpen | Token::BraceOpen => open.push((span.start_offset, false)),
             Token::Colon => open.last_mut().into_iter().for_each(|(_, is_slice)| *is_slice = true),
             Token::BracketClose if let Some((start, true)) = open.last().copied() => {
@@ -35,7 +32,6 @@ pub(super) fn with_own_text_marked(mut source: String, syntax: &SyntaxConfig) ->
         if matches!(token, Token::BracketClose | Token::BraceClose) {
             open.pop();
         }
-        follows_pipe = matches!(token, Token::Pipe);
     }
     let is_autoescape = |pair: &&[_; 2]| matches!(pair, [(Token::BlockStart, _), (Token::Ident("autoescape"), _)]);
     if let Some([(_, span), _]) = tokens.array_windows().find(is_autoescape) {
@@ -51,6 +47,11 @@ pub(super) fn with_own_text_marked(mut source: String, syntax: &SyntaxConfig) ->
     }
     source.replace_range(..copied, &marked);
     Ok(source)
+}
+
+/// A text without special characters needs no mark, and leaves a member's text real when it is joined with that.
+pub(super) fn own_text(text: String) -> Value {
+    if text.contains(is_special) { filters::safe(text) } else { text.into() }
 }
 
 /// The engine forgets that a text is safe when it takes a slice of it.

@@ -15,7 +15,7 @@ use tidings_core::view::scope::LookupScope;
 
 use super::foreign_text::encode_foreign_text;
 use super::names;
-use super::own_text::{keep_own_text_in_slices, with_own_text_marked};
+use super::own_text::{keep_own_text_in_slices, own_text, with_own_text_marked};
 use super::template_data::{TemplateData, TemplateInstance};
 
 /// Largest size in bytes of a template, and of each template that it includes.
@@ -105,14 +105,14 @@ const MAIN: &str = "<template>";
 fn prepared(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<Environment<'static>, RenderError> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
-    encode_foreign_text(&mut environment);
-    keep_own_text_in_slices(&mut environment);
     let mut syntax = SyntaxConfig::builder();
     syntax.keep_trailing_newline(true).trim_blocks(true).lstrip_blocks(true);
     let syntax = syntax.build().expect("the usual delimiters are valid");
     let source = with_own_text_marked(source, &syntax).map_err(|error| RenderError::of(path, &error))?;
     environment.set_syntax(syntax.clone());
     environment.set_fuel(Some(STEPS_MAX));
+    encode_foreign_text(&mut environment);
+    keep_own_text_in_slices(&mut environment);
     let folder = path.parent().map(Path::to_owned).unwrap_or_default();
     environment
         .set_loader(move |name| include(&folder, name)?.map(|text| with_own_text_marked(text, &syntax)).transpose());
@@ -165,7 +165,7 @@ fn add_functions(environment: &mut Environment<'static>, scene: &Arc<TemplateDat
     environment.add_function("env", |name: String, more: Kwargs| {
         let default: Option<Value> = more.get("default")?;
         more.assert_all_used()?;
-        std::env::var(&name).ok().map(Value::from_safe_string).or(default).ok_or_else(|| {
+        std::env::var(&name).ok().map(own_text).or(default).ok_or_else(|| {
             Error::new(ErrorKind::UndefinedError, format!("the environment has no {name:?}, and there is no default="))
         })
     });
@@ -377,6 +377,15 @@ mod tests {
             ("{% macro m() %}{% if team in 'hot standby' %} backup{% endif %};{% endmacro %}{{ m() }}", " backup;"),
             ("{{ (' backup; # ' ~ team ~ ' ') | trim }}", "backup; # hot%20standby"),
             ("{{ ('backup; # ' ~ team) | indent(2, true) }}", "  backup; # hot%20standby"),
+            (
+                "{{ team | replace('0', ' ') | tojson }}{{ team | replace('t', ' ', count=1) }}",
+                "\"hot standby\"ho %20standby",
+            ),
+            (
+                "{{ 'x %s' | format(a=team) }}{{ (team if false) | replace('a', 'b') | title }}",
+                "x {'a': 'hot%20standby'}",
+            ),
+            ("{{ ['a', team] | map('indent', 1, true) | join(';') }}", " a; hot%20standby"),
             ("{{ 'a' ' b' }}{{ ['c d', team][0:] }}{{ team | e }}", "a b['c d', 'hot%20standby']hot standby"),
             (
                 "{{ team | replace(' ', '; ') }} {{ env('TIDINGS_NO_SUCH', default=team) }}",
@@ -393,6 +402,7 @@ mod tests {
         for (template, line, what) in [
             ("a\n{{ nothing }}", "x.j2:2", "default"),
             ("a\nb\n{{ instances('web')[0].meta.none }}", "x.j2:3", "default"),
+            ("{{ nothing | replace('a', 'b') }}", "x.j2:1", "default"),
             ("{% if %}", "x.j2:1", "syntax"),
             ("{{ fail('nobody serves web') }}", "x.j2:1", "nobody serves web"),
             ("\n{{ instances(tga='v2') }}", "x.j2:2", "tga"),

@@ -9,8 +9,8 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 
-	"github.com/hashicorp/consul/api"
-	"github.com/hashicorp/consul/api/watch"
+	"github.com/hashicorp/consul/api/v2"
+	"github.com/hashicorp/consul/api/v2/watch"
 )
 
 func main() { Main(provide, consume) }
