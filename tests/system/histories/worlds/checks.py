@@ -73,7 +73,8 @@ class Checks:
             for name, found in answers.items():
                 if found is None and not is_waiting and not may_be_isolated:
                     yield "no-answer", f"{name} fails for {service}"
-                if found is None and name not in lookups.MARKING_STALE:
+                is_refused_in_isolation = name == "consul_health" and may_be_isolated
+                if found is None and (name not in lookups.MARKING_STALE or is_refused_in_isolation):
                     continue
                 reached = set()
                 for address, stated in (found or {}).items():

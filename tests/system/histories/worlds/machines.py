@@ -184,7 +184,9 @@ class Machines:
 
         def is_up():
             with contextlib.suppress(Failed):
-                return self.endpoint(agent).ask("GET", "/readyz").status == 200
+                answer = self.endpoint(agent).ask("GET", "/readyz")
+                # The checks judge whether it is rightly isolated.
+                return answer.status == 200 or "cut off" in answer.text
 
         self.wait(f"{agent.name} is ready", is_up)
 

@@ -131,6 +131,9 @@ class Model:
             for agent in self.agents(machine.cluster):
                 if agent.is_steady:
                     agent.machine.awaits.discard(unit.identity)
+        if unit.kind in PROGRAMS and not unit.is_steady:
+            # diagnostics.md, "Outages": it may have failed its first check, and is now removed.
+            cluster.harmed.add(unit.service)
         unit.runs = unit.is_steady = unit.has_served = False
         if unit is machine.agent:
             self._end_agent(machine, how)
