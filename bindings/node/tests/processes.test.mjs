@@ -69,7 +69,10 @@ test("a loop that stands still is critical, and no member suspects it", async (t
   }
 });
 
-test("a thousand starts leak no thread and no descriptor", { skip: process.platform !== "linux" }, async (t) => {
+// They take 40 s of CPU time, and a busy machine gives this test only a small share.
+const SLOW_ON_LINUX = { skip: process.platform !== "linux", timeout: 480_000 };
+
+test("a thousand starts leak no thread and no descriptor", SLOW_ON_LINUX, async (t) => {
   const code = `import { readdirSync } from "node:fs";
     import { setTimeout as sleep } from "node:timers/promises";
     const counts = () => sleep(500).then(() => ["fd", "task"].map((one) => readdirSync("/proc/self/" + one).length));

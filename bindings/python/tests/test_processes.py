@@ -138,7 +138,7 @@ class Processes(WithMembers):
                 self.a.service("web").lookup()
             return str(raised.exception)
 
-        eventually("it is starting", lambda: "starting" in why_none())
+        eventually("it is known", lambda: "known instance" in why_none())
         self.a.set_value("ready", "1")
         self.a.discover("web", PATIENCE)
 
