@@ -17,7 +17,7 @@ use tidings_registrations::{LocalPorts, ServiceDefinition};
 pub(super) const PAUSE_PER_WORK: u32 = 40;
 
 /// Registrations may use the share of this much time at once. That is enough for several reads.
-const READ_AHEAD_MAX: Duration = Duration::from_secs(1);
+const READ_AHEAD_MAX: Duration = Duration::from_millis(600);
 
 /// The lock is held during a read, so an older list never replaces a newer one.
 #[derive(Default, Debug)]
@@ -25,6 +25,7 @@ pub(super) struct ListenerReader(Mutex<LastRead>);
 
 #[derive(Default, Debug)]
 struct LastRead {
+    /// What the writes have. They get a list only if it differs, because they then look at each instance.
     listeners: Option<Arc<MachineListeners>>,
     /// When the reads for registrations are back within their share of the time.
     paid_at: Option<Instant>,
@@ -64,7 +65,8 @@ impl LocalServicesInner {
             udp: ListenersByPort::new(listeners::udp()),
         });
         // A system that does not show the member's own socket cannot list listeners.
-        if !read.udp.at(self.registry.local_addr().port()).is_empty() {
+        let can_list = !read.udp.at(self.registry.local_addr().port()).is_empty();
+        if can_list && last.listeners.as_ref().is_none_or(|before| !before.has_addresses_of(&read)) {
             self.with(|writes| writes.set_local_ports(Arc::clone(&read) as Arc<dyn LocalPorts>));
             last.listeners = Some(Arc::clone(&read));
         }
@@ -77,6 +79,13 @@ pub(super) struct MachineListeners {
     pub(super) machine: MachineAddresses,
     pub(super) tcp: ListenersByPort,
     udp: ListenersByPort,
+}
+
+impl MachineListeners {
+    fn has_addresses_of(&self, other: &Self) -> bool {
+        let places = |all: &Self| [&all.tcp, &all.udp].map(ListenersByPort::places);
+        self.machine == other.machine && places(self) == places(other)
+    }
 }
 
 impl LocalPorts for MachineListeners {
@@ -96,6 +105,10 @@ impl ListenersByPort {
         Self(all)
     }
 
+    fn places(&self) -> Vec<(SocketAddr, bool)> {
+        self.0.iter().map(|one| (one.addr, one.is_ipv6_only)).collect()
+    }
+
     pub(super) fn at(&self, port: u16) -> &[Listener] {
         let from = &self.0[self.0.partition_point(|one| one.addr.port() < port)..];
         &from[..from.iter().take_while(|one| one.addr.port() == port).count()]
@@ -112,7 +125,7 @@ impl ListenersByPort {
     }
 }
 
-#[derive(Debug)]
+#[derive(PartialEq, Eq, Debug)]
 pub(super) struct MachineAddresses {
     advertised: IpAddr,
     all: Vec<IpAddr>,

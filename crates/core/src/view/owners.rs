@@ -67,5 +67,6 @@ fn as_reachable(member: &Member) -> Arc<Member> {
 
 /// No instance of a member that has ended is kept.
 fn as_ended(member: &Member) -> Arc<Member> {
-    Arc::new(Member { has_ended: true, ..member.clone() })
+    let state = if member.state == MemberState::Suspect { MemberState::Unreachable } else { member.state };
+    Arc::new(Member { state, has_ended: true, ..member.clone() })
 }

@@ -14,7 +14,7 @@ type InstancesByAddress = Option<SortedMap<Endpoint, Vec<PackedInstance>>>;
 
 #[derive(Default, Debug)]
 pub(super) struct ReusedAddresses {
-    /// The silent members, by their machines.
+    /// The members that are not reachable, by their machines.
     silent: SortedMap<IpAddr, SortedMap<NodeId, InstancesByAddress>>,
     /// The machines on which a member has fallen silent or become reachable since the last comparison.
     unchecked: SortedSet<IpAddr>,
@@ -100,9 +100,8 @@ impl ReusedAddresses {
     }
 }
 
-/// A suspicion alone takes no address from a member.
 fn is_silent(member: &Member) -> bool {
-    !matches!(member.state, MemberState::Reachable | MemberState::Suspect)
+    member.state != MemberState::Reachable
 }
 
 fn machine_of(member: &Member) -> IpAddr {

@@ -259,7 +259,7 @@ fn a_kept_instance_gets_no_calls_at_an_address_that_a_reachable_member_lists() {
         feed(&mut view, &[Event::MemberChanged(member(1, MemberState::Reachable))]);
         assert_eq!(called(), "a", "a member that answers again speaks for itself");
         feed(&mut view, &[Event::MemberChanged(member(1, MemberState::Suspect))]);
-        assert!(called().contains('a'), "a suspicion takes no address");
+        assert!(!called().contains('a'), "a crash is only a suspicion for its first second");
     }
 }
 
