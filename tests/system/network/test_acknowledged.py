@@ -197,7 +197,7 @@ def test_an_instance_without_a_check_gets_no_calls_while_its_port_is_closed(mach
     always = ["none", "unchecked"]
     assert called(agent, "web") == always
     with socket.create_server(("127.0.0.1", 9000)):
-        until("both have the check", lambda: len(agent.call("/v1/agent/checks")) == 2)
+        until("both have the check", lambda: agent.ask("/v1/agent/checks").text.count("default check") == 2)
     until("both are out", lambda: called(agent, "web") == always)
     agent.stop(signal.SIGUSR2)
     agent = start(machine, 0, *files, has_default_check=True)

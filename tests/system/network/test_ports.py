@@ -22,7 +22,7 @@ def test_a_listener_for_ipv6_counts_for_ipv4_only_if_it_takes_that(network):
     with only, both:
         a.start("a", "--service", "only:8080", "--service", "both:8081", env=DEFAULT_CHECK).wait_until_ready()
         until("only one gets calls", lambda: [a.passing("only"), a.passing("both")] == [[], [A]])
-        a.agent.wait_for_line(f"listens only on [::]:8080 without IPv4, so callers are refused; let it listen on {A}")
+        a.agent.wait_for_line(rf"only on \[::\]:8080 without IPv4, so callers are refused; let it listen on {A}")
         assert "without IPv4" in a.cli("explain", "only")
         with inside(a.namespace), socket.create_server(("0.0.0.0", 8080)):
             until("a second listener takes IPv4", lambda: a.passing("only") == [A])
