@@ -13,10 +13,10 @@ use tidings::internal::machine::{self, host_name};
 use tidings_core::records::{Endpoint, Host};
 use tidings_registrations::{LocalPorts, ServiceDefinition};
 
-/// Reading the listeners may take one part in this many of the time.
+/// The pause after a read of the listeners is this many times as long as the read.
 pub(super) const PAUSE_PER_WORK: u32 = 40;
 
-/// Registrations may use the share of this much time at once. That is enough for several reads.
+/// Registrations skip those pauses until they add up to this. That allows several reads in a row.
 const READ_AHEAD_MAX: Duration = Duration::from_millis(600);
 
 /// The lock is held during a read, so an older list never replaces a newer one.
@@ -25,9 +25,9 @@ pub(super) struct ListenerReader(Mutex<LastRead>);
 
 #[derive(Default, Debug)]
 struct LastRead {
-    /// What the writes have. They get a list only if it differs, because they then look at each instance.
+    /// The list that `AgentWrites` has. It gets only a changed one, because it then looks at each instance.
     listeners: Option<Arc<MachineListeners>>,
-    /// When the reads for registrations are back within their share of the time.
+    /// When the pauses that registrations have skipped would be over.
     paid_at: Option<Instant>,
 }
 

@@ -21,7 +21,7 @@ const MAPPING_GROUP: &str = "dubbo-mapping";
 pub struct AccessRules {
     pub(super) rules: ClusterRules,
     pub(super) operators: Arc<[String]>,
-    /// Rules of which only the revocations count, and only at this member.
+    /// The rules that were set aside. This member enforces their revocations, and ignores the rest.
     pub(super) aside: ClusterRules,
 }
 

@@ -81,7 +81,7 @@ pub(crate) enum DriverCommand {
     Tags(TagEdit, oneshot::Sender<Result<MemberTags, MemberChangeError>>),
     /// Publish where this member stands in a planned restart.
     SetRestart(RestartPhase),
-    /// Takes all state that is set aside into use.
+    /// Takes into use the state that was set aside last.
     ReleaseAside(oneshot::Sender<Result<(), crate::store::data_dir::DataDirError>>),
     /// Stops saving the members that this start has not met, and waits for no join.
     ForgetSavedMembers,

@@ -104,7 +104,7 @@ impl<'a> AgentSeam<'a> {
         self.driver().send(DriverCommand::ForgetSavedMembers)
     }
 
-    /// Takes into use all the state of earlier clusters that is set aside.
+    /// Takes into use the state of an earlier cluster that was set aside last.
     pub async fn release_aside(self) -> Result<Result<(), DataDirError>, StopReason> {
         self.driver().request(DriverCommand::ReleaseAside).await
     }

@@ -48,7 +48,7 @@ pub struct SavedStart {
     pub unwritten: Option<DataDirError>,
 }
 
-/// What tells the next start whether it is in the same cluster, and whom it awaits.
+/// What tells the next start whether it is in the same cluster, and which members it awaits.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ClusterMemory {
