@@ -3,6 +3,7 @@
 import os
 import re
 import subprocess
+from pathlib import Path
 
 import pytest
 from harness import builds
@@ -11,6 +12,7 @@ from harness.commands import run
 
 step = pytest.mark.step
 
+ROOT = Path(__file__).resolve().parents[2]
 FIRST_SEED = os.environ.get("FIRST_SEED", "1")
 
 
@@ -36,11 +38,19 @@ def test_all_seeds_hold(line, simulator):
     [
         pytest.param("--only overlapping --seeds 10000", marks=step("convergence")),
         pytest.param("--only independent --seeds 500", marks=step("convergence")),
+        pytest.param("--only varied --seeds 2000", marks=step("convergence")),
+        pytest.param("--only scrambled --seeds 2000", marks=step("convergence")),
         pytest.param("--identities --seeds 500", marks=step("identities-fuzz")),
     ],
 )
 def test_random_trials_hold(options, simulator):
     run(simulator, "fuzz", *options.split(), "--from", FIRST_SEED, "--dir", os.environ[KEPT_LOGS])
+
+
+@step("regressions")
+@pytest.mark.parametrize("path", sorted((ROOT / "sim/tests/regressions").glob("*.toml")), ids=lambda path: path.stem)
+def test_each_regression_holds_with_many_seeds(path, simulator):
+    run(simulator, "run", path, "--seeds", "200", "--seed", FIRST_SEED)
 
 
 @step("largest-scenarios")

@@ -346,4 +346,9 @@ mod tests {
     fn a_joining_agent_keeps_the_end_of_a_change_that_is_on_its_disk() {
         assert_eq!(run_history(2_330).violation, None);
     }
+
+    #[test]
+    fn agents_that_have_evicted_the_end_of_a_change_get_it_again() {
+        assert_eq!(run_history(1_100_804).violation, None);
+    }
 }

@@ -3,10 +3,10 @@
 
 mod overlapping;
 mod recurring;
+mod reduce;
+mod scrambled;
+mod varied;
 
-use std::fs;
-use std::io;
-use std::path::Path;
 use std::str::FromStr;
 
 use indicatif::ParallelProgressIterator;
@@ -16,7 +16,7 @@ use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use toml::Spanned;
 
-use crate::run::{RunOptions, RunOutcome, run};
+use crate::run::{RunOptions, run};
 use crate::scenario::hosts::HostSelector;
 use crate::scenario::timeline::{Churn, ClockRate, ClockStep, CutDirection, LossAt, Register, Reroute, Slow, Step};
 use crate::scenario::units::{Rate, Share, Size, Span};
@@ -28,6 +28,9 @@ use crate::world::foca_node::FocaSettings;
 use crate::world::link::{LinkConfig, Preset};
 
 pub use overlapping::draw_overlapping;
+pub use reduce::write_reduced;
+pub use scrambled::draw_scrambled;
+pub use varied::{REGRESSIONS, draw_varied};
 
 /// Minimum number of members in a random scenario. The next constant is the maximum.
 const NODES_MIN: usize = 5;
@@ -38,9 +41,6 @@ const STEPS_MAX: usize = 8;
 
 /// Share of the random scenarios with [`FaultKind::Crash`] in which seed hosts restart.
 const SEED_RESTART_SHARE: f64 = 0.7;
-
-/// Maximum number of runs for the reduction of one failing scenario.
-const SHRINK_RUNS_MAX: usize = 60;
 
 /// Share of the random scenarios that last for several minutes. In these scenarios, members forget tombstones and dead
 /// members sooner by the factor `FORGET_FASTER`, so that forgetting is tested as well.
@@ -172,20 +172,6 @@ pub fn run_drawn(from: u64, seeds: u64, draw: impl Fn(u64) -> Scenario + Sync, s
         FuzzTrial { seed, is_pass: outcome.is_pass(), hash: outcome.hash, simulated_s: outcome.simulated_s, is_long }
     };
     seeds.into_par_iter().progress_with(bar).map(trial).collect()
-}
-
-/// Reduces a scenario that fails with this seed, and writes it to a file in `dir`. Returns the failure and the command
-/// that replays it.
-///
-/// # Errors
-/// If the file cannot be written.
-pub fn write_shrunk(scenario: &Scenario, seed: u64, dir: &Path) -> io::Result<String> {
-    let (scenario, outcome) = shrink(scenario, seed);
-    let path = dir.join(format!("fuzz-{seed}.toml"));
-    let name = path.display();
-    fs::write(&path, file(&scenario, &outcome, &name.to_string()))?;
-    let failure = outcome.failures.first().map_or("", String::as_str);
-    Ok(format!("FAILED seed {seed}: {failure}\n  replay: tidings-sim run {name} --seed {seed}"))
 }
 
 /// Gives the members of a scenario identities.
@@ -415,82 +401,11 @@ fn throttle_and_death(secs: u64, nodes: usize, rng: &mut Xoshiro256PlusPlus) -> 
     vec![throttle, Step { at, crash: hosts(rng.random_range(0..first).to_string()), ..Step::default() }]
 }
 
-/// Reduces a scenario as long as it still fails with this seed, and returns the smallest scenario that fails, with its
-/// outcome. Removes steps, members, workload and special properties of the links.
-pub fn shrink(scenario: &Scenario, seed: u64) -> (Scenario, RunOutcome) {
-    let mut smallest = (scenario.clone(), run(scenario, seed, RunOptions::default()));
-    let mut runs = 0;
-    loop {
-        let mut has_shrunk = false;
-        for smaller in smaller(&smallest.0) {
-            if runs >= SHRINK_RUNS_MAX {
-                return smallest;
-            }
-            runs += 1;
-            let outcome = run(&smaller, seed, RunOptions::default());
-            if !outcome.is_pass() {
-                smallest = (smaller, outcome);
-                has_shrunk = true;
-                break;
-            }
-        }
-        if !has_shrunk {
-            return smallest;
-        }
-    }
-}
-
-/// Variants of the scenario, each of which lacks one part or has fewer members.
-fn smaller(scenario: &Scenario) -> Vec<Scenario> {
-    let with = |change: &dyn Fn(&mut Scenario)| {
-        let mut smaller = scenario.clone();
-        change(&mut smaller);
-        smaller
-    };
-    let mut smallers: Vec<Scenario> = (0..scenario.timeline.len())
-        .map(|index| {
-            with(&|scenario| {
-                scenario.timeline.remove(index);
-            })
-        })
-        .collect();
-    let workload = &scenario.workload;
-    let is_busy = workload.changes_per_s + workload.registrations_per_s + workload.withdrawals_per_s > 0.0;
-    if is_busy {
-        smallers.push(with(&|scenario| {
-            let instances = scenario.workload.instances;
-            scenario.workload = Workload { instances, ..Workload::default() };
-        }));
-    }
-    if scenario.topology.link.is_some() {
-        smallers.push(with(&|scenario| scenario.topology.link = None));
-    }
-    if scenario.topology.network != Preset::Lan {
-        smallers.push(with(&|scenario| scenario.topology.network = Preset::Lan));
-    }
-    let nodes = scenario.topology.nodes;
-    for fewer in [nodes / 2, nodes * 3 / 4, nodes - 1] {
-        if (NODES_MIN..nodes).contains(&fewer) {
-            smallers.push(with(&|scenario| scenario.topology.nodes = fewer));
-        }
-    }
-    smallers
-}
-
-/// The text of a file for a failing scenario: the failures, the command that replays it, and the scenario.
-pub fn file(scenario: &Scenario, outcome: &RunOutcome, name: &str) -> String {
-    let mut text = format!("# Found by fuzzing with seed {}. The failures:\n", outcome.seed);
-    for failure in &outcome.failures {
-        for line in failure.lines() {
-            text += &format!("#   {}\n", line.chars().take(110).collect::<String>());
-        }
-    }
-    text += &format!("# Replay: tidings-sim run {name} --seed {}\n\n", outcome.seed);
-    text + &scenario.to_toml()
-}
-
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::path::Path;
+
     use super::*;
 
     #[test]
@@ -530,18 +445,6 @@ mod tests {
     #[test]
     fn a_seed_host_keeps_running_until_the_first_members_have_started() {
         assert!(run(&draw(8466, &[]), 8466, RunOptions::default()).is_pass());
-    }
-
-    #[test]
-    fn a_failure_is_shrunk_to_what_it_takes() {
-        // With a time limit of zero the scenario always fails, so everything else can be removed.
-        let mut scenario = draw(3, &[]);
-        scenario.settle.within = Span::default();
-        scenario.expect = vec![crate::scenario::Expect::at_most("heal_ms", -1.0)];
-        let (small, outcome) = shrink(&scenario, 3);
-        assert!(!outcome.is_pass());
-        assert!(small.timeline.is_empty() && small.topology.nodes < NODES_MAX, "{}", small.to_toml());
-        assert!(file(&small, &outcome, "x.toml").contains("tidings-sim run x.toml --seed 3"));
     }
 
     #[test]

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::world::{HostIndex, World};
 
+/// Behind more loss, an exchange needs so many tries that no protocol with bounded traffic is sure to end it in time.
+const LOSS_MAX: f64 = 0.5;
+
 /// The groups of members that are connected by addresses: one member has the present address of another, as that of a
 /// seed or of a member, and the link between them works. No protocol can unite two groups, such as a cluster and a
 /// member whose only seed died before it named any other.
@@ -15,7 +18,7 @@ impl AcquaintedGroups {
         let mut groups = Self(BTreeMap::new());
         for (host, _) in world.running() {
             for other in world.hosts_known_to(host) {
-                if truth.answers(other, host) && truth.answers(host, other) {
+                if truth.answers(other, host) && truth.answers(host, other) && truth.loss(host, other) <= LOSS_MAX {
                     groups.unite(host, other);
                 }
             }

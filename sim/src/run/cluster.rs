@@ -325,7 +325,7 @@ impl<'a> ScenarioCluster<'a> {
         let needs_hosts = step.take_address.is_some()
             || step.install.is_some()
             || step.register.is_some()
-            || [&step.lie, &step.withdraw, &step.canary].iter().any(|hosts| hosts.is_some());
+            || [&step.lie, &step.withdraw, &step.canary, &step.scramble].iter().any(|hosts| hosts.is_some());
         if needs_hosts && self.world.host_count() < self.scenario.topology.nodes {
             return Err("the hosts have not started yet, because join_within is 0s; give the step a later time".into());
         }
@@ -370,6 +370,11 @@ impl<'a> ScenarioCluster<'a> {
         if let Some(hosts) = &step.withdraw {
             for host in self.choose(hosts)? {
                 self.programs.withdraw_first(host, &mut self.world)?;
+            }
+        }
+        if let Some(hosts) = &step.scramble {
+            for host in self.choose(hosts)? {
+                self.world.scramble_detector(host);
             }
         }
         if let Some(hosts) = &step.canary {

@@ -87,6 +87,7 @@ fn action_at_hosts(act: &str, selectors: &[HostSelector]) -> String {
         "split" => format!("a partition cuts off {hosts}"),
         "isolate" => does(HOST, ["is cut off from all others", "are cut off from all others"]),
         "readdress" => does(HOST, ["gets a new address", "get new addresses"]),
+        "scramble" => does(MEMBER, ["gets a random past", "get random pasts"]),
         "misadvertise" => does(MEMBER, ["advertises a wrong address", "advertise a wrong address"]),
         "refuse" => format!("a firewall refuses packets to {hosts}"),
         "clock_rate" => does(HOST, ["has a clock with a wrong rate", "have clocks with a wrong rate"]),

@@ -36,7 +36,7 @@ fn harm_without(mechanism: DetectorMechanism, table: &str) -> Option<String> {
 /// `.ci/scenarios` shows that each scenario passes and agrees with the baseline if nothing is left out.
 #[test]
 fn each_scenario_of_the_table_fails_without_its_mechanism() {
-    let table = read("mechanisms.md");
+    let table = read("../docs/design/mechanisms.md");
     let is_wrongly_listed = |mechanism: &&DetectorMechanism| {
         harm_without(**mechanism, &table).inspect(|harm| println!("without {mechanism:?}: {harm}")).is_none()
     };

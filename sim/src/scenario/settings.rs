@@ -30,8 +30,7 @@ impl TuningSpec {
     }
 
     /// Turns a mechanism of the detector off at all members.
-    #[cfg(test)]
-    pub(crate) const fn leave_out(&mut self, mechanism: tidings_core::detector::DetectorMechanism) {
+    pub const fn leave_out(&mut self, mechanism: tidings_core::detector::DetectorMechanism) {
         self.resolved.detector.leave_out(mechanism);
     }
 

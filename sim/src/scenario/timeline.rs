@@ -125,6 +125,8 @@ steps! {
     readdress: HostSelector,
     /// Members advertise an address at which no other reaches them.
     misadvertise: HostSelector,
+    /// Members get random health scores, backoffs, loss figures and remembered latencies.
+    scramble: HostSelector,
 }
 
 impl Step {
@@ -208,8 +210,8 @@ impl Step {
         let of_install = self.install.as_ref().map(|install| install.hosts.clone());
         let of_register = self.register.as_ref().map(|register| register.hosts.clone());
         let of_take = self.take_address.as_ref().map(|take| HostSelector::of(&[take.host, take.of]));
-        let others = [self.lie.clone(), self.withdraw.clone(), self.canary.clone(), of_install, of_register, of_take];
-        let mut selectors: Vec<HostSelector> = others.into_iter().flatten().collect();
+        let plain = [&self.lie, &self.withdraw, &self.canary, &self.scramble].into_iter().cloned();
+        let mut selectors: Vec<HostSelector> = plain.chain([of_install, of_register, of_take]).flatten().collect();
         let note = |hosts: &HostSelector| {
             selectors.push(hosts.clone());
             Ok(Vec::new())

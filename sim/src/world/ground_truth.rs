@@ -78,10 +78,14 @@ impl<'a> GroundTruth<'a> {
         matches!(self.hosts[host].hold, ProcessPause::Blocked { .. })
     }
 
+    /// The share of datagrams that is lost between two hosts, in the worse direction.
+    pub(crate) fn loss(self, one: HostIndex, other: HostIndex) -> f64 {
+        self.link.mean_loss(one, other).max(self.link.mean_loss(other, one))
+    }
+
     /// Whether no partition, cut, isolation or total loss separates two hosts, in either direction.
     pub(crate) fn is_link_open(self, one: HostIndex, other: HostIndex) -> bool {
-        let loss = self.link.mean_loss(one, other).max(self.link.mean_loss(other, one));
-        self.link.is_open_both_ways(one, other) && loss < 1.0
+        self.link.is_open_both_ways(one, other) && self.loss(one, other) < 1.0
     }
 
     /// Incremented whenever links may have been cut or restored.
@@ -109,8 +113,7 @@ impl<'a> GroundTruth<'a> {
 
     /// Whether datagrams pass between two hosts in both directions, without heavy loss.
     pub(crate) fn is_link_sound(self, one: HostIndex, other: HostIndex) -> bool {
-        let loss = self.link.mean_loss(one, other).max(self.link.mean_loss(other, one));
-        self.link.is_open_both_ways(one, other) && loss < LOSSY_MIN
+        self.link.is_open_both_ways(one, other) && self.loss(one, other) < LOSSY_MIN
     }
 
     /// Whether any link is cut.

@@ -27,6 +27,11 @@ impl World {
         self.tidings_on(host).into_iter().for_each(|node| node.assume_stall(length));
     }
 
+    /// Gives the detector of the member on `host` a random past.
+    pub(crate) fn scramble_detector(&mut self, host: HostIndex) {
+        self.tidings_on(host).into_iter().for_each(Node::scramble_detector);
+    }
+
     fn tidings_on(&mut self, host: HostIndex) -> Option<&mut Node> {
         match self.hosts[host].node.as_mut()? {
             Process::Tidings(node) => Some(node),

@@ -98,7 +98,8 @@ COMPATIBILITY = [
 ]
 
 SIMULATION = [
-    Step("convergence", "all views converge in 10,500 random trials", 30),
+    Step("convergence", "all views converge in 14,500 random trials", 30),
+    Step("regressions", "each reduced scenario holds with 200 seeds", 30),
     Step("identities-fuzz", "500 random trials with identities", 90),
     Step("determinism", "equal seeds give equal runs in both profiles", 15),
     Step("largest-scenarios", "the largest scenarios, and three seeds of each other one", 60),

@@ -23,10 +23,12 @@ pub(super) struct Attempt {
     pub(super) probes: u8,
     /// The heartbeats that each probe asks for.
     heartbeats: Option<HeartbeatRequest>,
-    /// The attempt does not fail before this time, because of earlier waves of latency. `None` on other links.
-    patient_until: Option<Time>,
-    /// When the pause that is allowed to the member's machine is over. The attempt sends its last probe no earlier.
+    /// How long the member may be silent.
+    pub(super) allowed_silence: Duration,
+    /// When that time is over. The attempt sends its last probe no earlier.
     pause_ends: Option<Time>,
+    /// Whether the link has had a latency spike.
+    has_spikes: bool,
     /// Whether the second probe follows after the quick timeout.
     retries_early: bool,
     /// Whether the host has answered that no process has the port.
@@ -39,14 +41,19 @@ impl Attempt {
     }
 
     /// Whether the usual probes are sent, and the attempt would end if no pause were allowed.
-    pub(super) fn only_waits_for_pause(&self) -> bool {
+    fn only_waits_for_pause(&self) -> bool {
         let probes = &self.burst.probes;
         probes.len() >= usize::from(self.probes) && probes.last().map(|last| last.sent_at) < self.pause_ends
     }
 
     /// Whether a probe is unanswered, on a link on which that is unusual.
     pub(super) const fn has_lost_probe(&self) -> bool {
-        self.burst.probes.len() > 1 && self.patient_until.is_none()
+        self.burst.probes.len() > 1 && !self.has_spikes
+    }
+
+    /// Whether all usual probes are unanswered, on such a link.
+    pub(super) fn is_unusually_silent(&self) -> bool {
+        self.only_waits_for_pause() && !self.has_spikes
     }
 
     fn probe(&mut self, now: Time, prober: &mut Prober) {
@@ -61,12 +68,9 @@ impl Attempt {
         // Further probes during a pause replace the last one, because they say nothing about packet loss.
         burst.probes.truncate(wanted.max(2) - 1);
         burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Attempt(self.heartbeats)));
-        burst.next_at = if burst.probes.len() < wanted {
-            now + timeout
-        } else if let Some(pause_ends) = self.pause_ends.filter(|ends| now < *ends) {
-            pause_ends.min(now + prober.settings.probe_interval)
-        } else {
-            self.patient_until.unwrap_or(now).max(now + timeout)
+        burst.next_at = match self.pause_ends.filter(|ends| burst.probes.len() >= wanted && now < *ends) {
+            Some(pause_ends) => pause_ends.min(now + prober.settings.probe_interval),
+            None => now + timeout,
         };
     }
 }
@@ -76,7 +80,7 @@ impl Attempt {
 pub(super) struct Attempts(SortedMap<NodeId, Attempt>);
 
 impl Attempts {
-    /// Begins an attempt. Its first probe is due at once. `pause` is how long the member's machine may stand still.
+    /// Begins an attempt. Its first probe is due at once. `pause` is how long the member may be silent.
     pub(super) fn begin(
         &mut self,
         now: Time,
@@ -88,21 +92,22 @@ impl Attempts {
         let peer = *member.peer;
         let state = member.state;
         let pause_ends = (!pause.is_zero()).then(|| now + pause);
-        let retries = state != MemberState::Unreachable && prober.settings.uses(DetectorMechanism::Retries);
+        // Retries only serve to begin a suspicion.
+        let may_suspect = state != MemberState::Unreachable && !prober.connectivity.is_cut_off();
+        let retries = may_suspect && prober.settings.uses(DetectorMechanism::Retries);
         let most = if retries { PROBE_ATTEMPTS_MAX } else { 1 };
         let least = u8::try_from(prober.settings.probe_attempts).unwrap_or(PROBE_ATTEMPTS_MAX);
         let probes = prober.answer_ratio.probes_needed(least.min(most), most);
         let heartbeats = if is_successor { Heartbeats::request(peer.id, prober) } else { None };
-        let patience = prober.waves.patience(now, peer.id);
-        let patient_until = (state != MemberState::Unreachable && !patience.is_zero()).then(|| now + patience);
         self.0.insert(
             peer.id,
             Attempt {
                 burst: ProbeBurst::new(peer, now),
                 probes,
                 heartbeats,
-                patient_until,
+                allowed_silence: pause,
                 pause_ends,
+                has_spikes: prober.links.late_answers.spike(peer.id).is_some(),
                 retries_early: false,
                 is_refused: false,
             },

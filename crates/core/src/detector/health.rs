@@ -10,17 +10,19 @@ const SCORE_MAX: u8 = 8;
 /// answers of that member are late.
 const SCORE_POOR: u8 = 4;
 
-/// The local health score: 0 is best, 8 worst. Signs of trouble at this member raise it, answers in time lower it.
+/// The local health score: 0 is best, 8 worst. Signs of trouble at this member raise it. Answers in time lower it,
+/// and so does each second without such a sign.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct LocalHealth {
     score: u8,
     score_max: u8,
+    has_worsened_lately: bool,
 }
 
 impl LocalHealth {
     /// The best score. It stays so unless it `is_used`.
     pub(super) const fn new(is_used: bool) -> Self {
-        Self { score: 0, score_max: if is_used { SCORE_MAX } else { 0 } }
+        Self { score: 0, score_max: if is_used { SCORE_MAX } else { 0 }, has_worsened_lately: false }
     }
 
     pub(crate) const fn score(self) -> u8 {
@@ -42,10 +44,18 @@ impl LocalHealth {
         self.score = self.score.saturating_sub(1);
     }
 
-    /// Raises the score after a sign that this member is slow: a stall, late answers, a report that this member is
-    /// unreachable, or a suspicion of its own that others did not confirm.
+    /// Lowers the score if the last second had no sign of trouble. So poor health ends even if no member answers.
+    pub(super) const fn pass_second(&mut self) {
+        if !std::mem::replace(&mut self.has_worsened_lately, false) {
+            self.improve();
+        }
+    }
+
+    /// Raises the score after a sign that this member is slow: a stall, late answers, or a report that this member is
+    /// unreachable. A suspicion without a result is no such sign: poor members refuse to help, so it would feed itself.
     pub(super) fn worsen(&mut self, by: u8) {
         self.score = self.score.saturating_add(by).min(self.score_max);
+        self.has_worsened_lately = true;
     }
 
     /// Lengthens a timeout by half for each point of the score, to five times at most.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::late_answers::LateAnswers;
 use crate::membership::NodeId;
 use crate::membership::roster::Roster;
 use crate::sorted_map::SortedMap;
@@ -54,7 +55,7 @@ pub(crate) struct Links {
     rtts: SortedMap<NodeId, Rtt>,
     /// The round-trip time over all links; `None` before the first answer.
     pub(crate) overall: Option<Rtt>,
-    late_answers: LateAnswers,
+    pub(super) late_answers: LateAnswers,
     /// The member whose answer was last late.
     last_late: Option<NodeId>,
     /// When this process last stalled. Answers to earlier probes say nothing about their links.
@@ -120,9 +121,9 @@ impl Links {
         self.last_late.replace(from) == Some(from)
     }
 
-    /// Notes the round-trip time of a probe, unless it says nothing about the link.
-    pub(super) fn note_rtt(&mut self, now: Time, from: NodeId, sample: Duration, is_late: bool) {
-        if !self.late_answers.is_meaningful(now, from, sample, is_late) || sample > TIMEOUT_MAX {
+    /// Notes the round-trip time of a probe.
+    pub(super) fn note_rtt(&mut self, from: NodeId, sample: Duration) {
+        if sample > TIMEOUT_MAX {
             return;
         }
         match self.rtts.get_mut(&from) {
@@ -158,60 +159,18 @@ impl Links {
     }
 
     /// Drops the links to members that are no longer present.
-    pub(super) fn remove_outdated(&mut self, roster: &Roster, is_present: impl Fn(&NodeId) -> bool) {
+    pub(super) fn remove_outdated(&mut self, now: Time, roster: &Roster, is_present: impl Fn(&NodeId) -> bool) {
         if self.cleaned_at.replace(roster.revision()) != Some(roster.revision()) {
             self.rtts.retain(|id, _| is_present(id));
         }
-        self.late_answers.retain(|id| is_present(&id));
+        self.late_answers.remove_outdated(now, is_present);
     }
 }
 
-/// Late answers of a member that are closer together than this count as one: after a stall, it answers all waiting
-/// probes at once.
-pub(super) const LATE_ANSWERS_APART: Duration = Duration::from_millis(100);
-
-/// If a member answers late again within this time after its first late answer, its link counts as slow. Some links are
-/// probed seldom, and two separate stalls of a member must not make its link look slow.
-const LATE_ANSWER_KEPT: Duration = Duration::from_secs(10);
-
-/// The first of a member's late answers.
-#[derive(Clone, Copy, Debug)]
-struct LateAnswer {
-    at: Time,
-    rtt: Duration,
-    /// Whether the answer to a much later probe came together with it. On a slow link, both would take equally long.
-    is_pause: bool,
-}
-
-/// The members whose latest answers came later than expected. A single moment with late answers means that the member
-/// stalled, which says nothing about its link. If its next answers are late as well, the link has become slower.
-#[derive(Default, Debug)]
-pub(super) struct LateAnswers(SortedMap<NodeId, LateAnswer>);
-
-impl LateAnswers {
-    /// Whether an answer says something about the speed of the link.
-    pub(super) fn is_meaningful(&mut self, now: Time, from: NodeId, rtt: Duration, is_late: bool) -> bool {
-        match self.0.get_mut(&from) {
-            // The member has just stalled and now answers all waiting probes. Even an answer that is in time was
-            // delayed by the stall.
-            Some(first) if now.since(first.at) < LATE_ANSWERS_APART => {
-                first.is_pause |= first.rtt.abs_diff(rtt) >= LATE_ANSWERS_APART;
-                false
-            }
-            _ if !is_late => {
-                self.0.remove(&from);
-                true
-            }
-            Some(first) if !first.is_pause && now.since(first.at) <= LATE_ANSWER_KEPT => true,
-            _ => {
-                self.0.insert(from, LateAnswer { at: now, rtt, is_pause: false });
-                false
-            }
-        }
-    }
-
-    pub(super) fn retain(&mut self, is_kept: impl Fn(NodeId) -> bool) {
-        self.0.retain(|id, _| is_kept(*id));
+#[cfg(feature = "hostile")]
+impl Links {
+    pub(super) fn assume_rtt(&mut self, id: NodeId, rtt: Duration) {
+        self.rtts.insert(id, Rtt::from_sample(rtt));
     }
 }
 
@@ -258,9 +217,6 @@ impl AnswerRatio {
 mod tests {
     use super::*;
 
-    const FAST: Duration = Duration::from_millis(1);
-    const SLOW: Duration = Duration::from_millis(600);
-
     #[test]
     fn a_steady_link_waits_no_longer_than_the_least_and_a_slow_one_long_enough() {
         let least = Duration::from_millis(80);
@@ -271,33 +227,6 @@ mod tests {
         (0..50).for_each(|n| rtt.note(Duration::from_millis(190 + n % 3 * 10)));
         let timeout = rtt.timeout(least);
         assert!(timeout > Duration::from_millis(210) && timeout < Duration::from_millis(300), "{timeout:?}");
-    }
-
-    #[test]
-    fn only_repeated_late_answers_show_that_a_link_is_slow() {
-        let (mut late, from) = (LateAnswers::default(), NodeId(1));
-        let at = |millis| Time::ZERO + Duration::from_millis(millis);
-        assert!(late.is_meaningful(at(0), from, FAST, false));
-        assert!(!late.is_meaningful(at(5_000), from, SLOW, true), "it stalled");
-        assert!(!late.is_meaningful(at(5_050), from, SLOW, true), "and answers all waiting probes");
-        assert!(!late.is_meaningful(at(5_060), from, FAST, false), "also those that had not waited for long");
-        assert!(late.is_meaningful(at(5_200), from, FAST, false));
-        assert!(!late.is_meaningful(at(9_000), from, SLOW, true));
-        assert!(late.is_meaningful(at(9_600), from, SLOW, true), "the link has become slower");
-        assert!(!late.is_meaningful(at(69_600), from, SLOW, true), "it stalled again");
-    }
-
-    #[test]
-    fn pauses_in_a_row_are_no_slow_link_but_one_that_follows_them_is() {
-        let (mut late, from) = (LateAnswers::default(), NodeId(1));
-        let at = |millis| Time::ZERO + Duration::from_millis(millis);
-        for resumed in [5_000, 9_000] {
-            assert!(!late.is_meaningful(at(resumed), from, SLOW, true));
-            assert!(!late.is_meaningful(at(resumed + 1), from, SLOW / 4, true));
-        }
-        assert!(!late.is_meaningful(at(10_000), from, SLOW, true));
-        assert!(!late.is_meaningful(at(10_080), from, SLOW, true));
-        assert!(late.is_meaningful(at(10_160), from, SLOW, true));
     }
 
     #[test]

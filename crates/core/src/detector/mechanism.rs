@@ -1,13 +1,12 @@
-//! The mechanisms of failure detection, which the simulator leaves out one at a time. `sim/mechanisms.md` says what
+//! The mechanisms of failure detection, which the simulator leaves out one at a time. `docs/design/mechanisms.md` says what
 //! each does, and which scenario fails without it.
 
 /// A sign that begins the detection, a procedure that probes or confirms, or a brake that delays a verdict or a return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[expect(missing_docs, reason = "sim/mechanisms.md describes them")]
+#[expect(missing_docs, reason = "docs/design/mechanisms.md describes them")]
 pub enum DetectorMechanism {
     Heartbeats,
     FurtherSuccessors,
-    EarlyRounds,
     RoundsForLost,
     Swim,
     Doubts,
@@ -15,7 +14,6 @@ pub enum DetectorMechanism {
     Retries,
     QuickCheck,
     Helpers,
-    KnownHelper,
     FurtherHelpers,
     LookBeyondCut,
     SecondSuspicion,
@@ -29,13 +27,12 @@ pub enum DetectorMechanism {
     OwnStalls,
     StallFigures,
     MachinePause,
-    Waves,
+    Spikes,
     Backoff,
     MeasuredLoss,
     RefutationWait,
     Disputes,
     Isolation,
-    FewSuspicions,
     FailureLimit,
     PartitionHold,
     LateReports,
@@ -47,7 +44,6 @@ impl DetectorMechanism {
     pub const ALL: &[Self] = &[
         Self::Heartbeats,
         Self::FurtherSuccessors,
-        Self::EarlyRounds,
         Self::RoundsForLost,
         Self::Swim,
         Self::Doubts,
@@ -55,7 +51,6 @@ impl DetectorMechanism {
         Self::Retries,
         Self::QuickCheck,
         Self::Helpers,
-        Self::KnownHelper,
         Self::FurtherHelpers,
         Self::LookBeyondCut,
         Self::SecondSuspicion,
@@ -69,13 +64,12 @@ impl DetectorMechanism {
         Self::OwnStalls,
         Self::StallFigures,
         Self::MachinePause,
-        Self::Waves,
+        Self::Spikes,
         Self::Backoff,
         Self::MeasuredLoss,
         Self::RefutationWait,
         Self::Disputes,
         Self::Isolation,
-        Self::FewSuspicions,
         Self::FailureLimit,
         Self::PartitionHold,
         Self::LateReports,

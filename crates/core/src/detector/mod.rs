@@ -11,10 +11,9 @@
 //!   round-trip times of the link (`link`). Where nearly all probes are answered, the first unanswered one already
 //!   makes the member probe further successors: four more, and twice as many for each further silent member in a row
 //!   (`successor_run`). So neighbours that fail together are found together.
-//! - A link with earlier **waves** of latency (`waves`) gets more time: its attempts do not fail before an answer as
-//!   slow as those could have come.
-//! - An attempt also outlasts the **pause** that is allowed to the member's machine, by its measured `stalls` or by a
-//!   setting. If a **host probe** (`host_probes`) shows that only the process stands still, the verdict waits longer.
+//! - An attempt outlasts the **allowed silence** (`allowed_silence`): the pauses of the member's machine, by its
+//!   measured `stalls` or by a setting, and the latency spikes of its link (`late_answers`). If a **host probe**
+//!   (`host_probes`) shows that only the process stands still, the verdict waits longer.
 //! - A **quick check** (`quick_check`) runs beside an attempt to reach the successor. It decides only clear cases.
 //! - A **suspicion** (`suspicion`) begins when an attempt has failed. Other members then probe the suspect, and for
 //!   comparison also the member that suspects it (`indirect_probe`). `evidence` decides when the reports are enough.
@@ -28,6 +27,7 @@
 //! - A **reach check** (`reach_check`) probes random members while this one waits to refute a report about itself.
 
 mod action;
+mod allowed_silence;
 mod attempts;
 mod connectivity;
 mod cut_check;
@@ -40,6 +40,7 @@ mod help_request;
 mod helper_search;
 mod host_probes;
 mod indirect_probe;
+mod late_answers;
 mod link;
 mod link_search;
 mod mechanism;
@@ -50,13 +51,14 @@ mod quick_check;
 mod reach_check;
 mod roll_call;
 mod rounds;
+#[cfg(feature = "hostile")]
+mod scramble;
 mod settings;
 mod stall_figures;
 mod stalls;
 mod successor_run;
 mod suspicion;
 mod suspicion_backoff;
-mod waves;
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -65,6 +67,7 @@ use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
 pub(crate) use action::DetectorAction;
+pub(crate) use allowed_silence::SilentPart;
 use attempts::{Attempt, Attempts};
 pub(crate) use connectivity::Connectivity;
 use cut_check::CutChecks;
@@ -97,13 +100,13 @@ pub(crate) use settings::PROBE_INTERVAL_MIN;
 use stall_figures::StallFigures;
 pub(crate) use stalls::MeasuredStall;
 pub use stalls::{STALL_FIGURE_MAX, STALL_PERIOD};
+pub use suspicion::SUSPICIONS_MAX;
 use suspicion::Suspicions;
-pub use suspicion::{SUSPICIONS_MAX, SUSPICIONS_WHILE_CUT_OFF_MAX};
 
 use crate::counters::Counters;
 use crate::histogram::Histogram;
 use crate::membership::history::Observation;
-use crate::membership::roster::{Roster, RosterEntry};
+use crate::membership::roster::Roster;
 use crate::membership::status_update::Finding;
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::time::Time;
@@ -112,10 +115,6 @@ use crate::wire::Probe;
 /// A wake-up that is late by this much or more counts as a stall: this process did not run for a while. This is three
 /// times the delay seen on a busy machine with a hundred members.
 pub const STALL_MIN: Duration = Duration::from_millis(60);
-
-/// While the local health score is poor, a member is suspected only after this much silence, because most late answers
-/// are then caused by a lack of processor time.
-const SILENCE_WHILE_POOR: Duration = Duration::from_secs(10);
 
 /// The failure detector of one member.
 #[derive(Debug)]
@@ -133,8 +132,6 @@ pub(crate) struct Detector {
     roll_calls: RollCalls,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
-    /// The earliest time for the next probe of [`recover_with`](Self::recover_with).
-    next_recovery_at: Time,
     pub(crate) stalls: StallFigures,
     /// Counters of the detector.
     pub(crate) counters: Counters,
@@ -158,7 +155,6 @@ impl Detector {
             roll_calls: RollCalls::new(now),
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
-            next_recovery_at: now,
             host_probes: HostProbes::default(),
             stalls: StallFigures::new(now),
             counters: Counters::default(),
@@ -188,9 +184,9 @@ impl Detector {
         &self.prober.connectivity
     }
 
-    /// Whether a link of this member has a wave of latency, or had one that is remembered.
-    pub(crate) fn has_waves(&self) -> bool {
-        !self.prober.waves.is_empty()
+    /// Whether a link of this member is slow, or had a latency spike that is remembered.
+    pub(crate) fn has_slow_links(&self) -> bool {
+        self.prober.links.late_answers.has_slow_links()
     }
 
     /// The local health score.
@@ -284,11 +280,11 @@ impl Detector {
         }
     }
 
-    /// Drops what is stored about members that are no longer present.
+    /// Drops what is outdated, and what is stored about members that are no longer present. Runs once a second.
     pub(crate) fn remove_outdated(&mut self, now: Time, roster: &Roster) {
         let is_present = |id: &NodeId| roster.get(*id).is_some_and(|entry| entry.state.is_present());
-        self.prober.links.remove_outdated(roster, is_present);
-        self.prober.waves.remove_outdated(now, is_present);
+        self.prober.links.remove_outdated(now, roster, is_present);
+        self.prober.health.pass_second();
         self.suspicions.remove_outdated(is_present);
         if self.suspicions.suspects.iter().nth(UNREACHABLE_PROBED_MAX).is_none() {
             self.suspicions.leave_small_side();
@@ -331,17 +327,6 @@ impl Detector {
         }
     }
 
-    /// Only answers improve a poor health score, and a silent successor gives none. So this member probes one that
-    /// asks it for help. Otherwise the last few members would stay too poor to help each other, and report no dead one.
-    fn recover_with(&mut self, now: Time, requester: NodeId, roster: &Roster) {
-        let is_successor_silent = roster.successor().is_some_and(|id| self.suspicions.suspects.contains(id));
-        if self.health().is_poor() && is_successor_silent && now >= self.next_recovery_at {
-            // Overloaded members are asked often, and must not add to the load.
-            self.next_recovery_at = now + self.prober.settings.probe_interval;
-            self.probe_now(now, requester, roster);
-        }
-    }
-
     /// Probes the next reachable successor on the ring, and more while these are silent. Returns the unreachable
     /// members that it passed over.
     fn probe_successors(&mut self, now: Time, roster: &Roster) -> Vec<NodeId> {
@@ -352,16 +337,6 @@ impl Detector {
             }
         }
         successors.unreachable
-    }
-
-    /// Brings the next round forward, because a member was found unreachable and other members may be unreachable as
-    /// well.
-    pub(crate) fn bring_round_forward(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
-        let is_allowed =
-            self.prober.settings.uses(DetectorMechanism::EarlyRounds) && !self.is_failure_limit_reached(now);
-        if is_allowed && self.rounds.bring_forward(now, rng) {
-            self.heartbeats.expect_none();
-        }
     }
 
     /// Postpones the next round while there is no other member to probe.
@@ -396,7 +371,7 @@ impl Detector {
 
     fn check_link(&mut self, now: Time, id: NodeId, roster: &Roster) {
         let Some(entry) = roster.get(id).filter(|entry| entry.state == MemberState::Reachable) else { return };
-        let pause = self.prober.settings.process_pause.max(self.allowed_pause(now, entry, roster));
+        let pause = self.allowed_silence(now, entry, SilentPart::Process, roster);
         self.cut_checks.begin_link_check(now, *entry.peer, pause, &self.prober);
     }
 
@@ -466,24 +441,13 @@ impl Detector {
         }
     }
 
-    /// How long the machine of a member with this stall figure may stand still.
-    pub(crate) fn pause_for_figure(&self, figure: Duration) -> Duration {
-        let settings = &self.prober.settings;
-        let measured = settings.uses(DetectorMechanism::StallFigures).then_some(figure);
-        let set = settings.uses(DetectorMechanism::MachinePause).then_some(settings.machine_pause);
-        measured.max(set).unwrap_or_default()
-    }
-
-    fn allowed_pause(&self, now: Time, member: &RosterEntry, roster: &Roster) -> Duration {
-        self.pause_for_figure(self.stalls.to_wait_out(now, member, roster))
-    }
-
     /// Handles the news that the host of a silent member runs. The evidence is still gathered, but the verdict waits.
-    pub(crate) fn on_host_answered(&mut self, id: NodeId) {
+    pub(crate) fn on_host_answered(&mut self, now: Time, id: NodeId, roster: &Roster) {
         self.counters.host_probes_answered += 1;
         self.host_probes.remove(id);
         self.quick_checks.forget(id);
-        if let Some(ends) = self.cut_checks.allow_pause(id, self.prober.settings.process_pause) {
+        let allowed = roster.get(id).map(|entry| self.allowed_silence(now, entry, SilentPart::Process, roster));
+        if let Some(ends) = allowed.and_then(|allowed| self.cut_checks.allow_pause(id, allowed)) {
             self.suspicions.allow_pause(id, ends);
         }
         self.prober.add_to_history(id, Observation::HostAnswered);
@@ -515,12 +479,13 @@ impl Detector {
         if let Some(entry) = roster.get(id).filter(|entry| !is_under_way && entry.state.is_present()) {
             let is_successor = roster.successor() == Some(id);
             let has_had_its_pause = entry.state == MemberState::Unreachable || self.suspicions.suspects.contains(id);
-            let pause = if has_had_its_pause { Duration::ZERO } else { self.allowed_pause(now, entry, roster) };
+            let pause = if has_had_its_pause {
+                Duration::ZERO
+            } else {
+                self.allowed_silence(now, entry, SilentPart::Host, roster)
+            };
             self.attempts.begin(now, entry, pause, is_successor, &self.prober);
-            // If the successor was never reported, the waves were probably this member's own. They make a quick check
-            // fail, so it can report nothing wrong.
-            let has_waves = entry.status.incarnation > 0 && !self.prober.waves.patience(now, id).is_zero();
-            if is_successor && entry.state == MemberState::Reachable && !has_waves {
+            if is_successor && entry.state == MemberState::Reachable {
                 self.quick_checks.begin(now, *entry.peer, now + pause, &mut self.prober);
             }
             if self.quick_checks.is_checking(id) {
@@ -554,6 +519,8 @@ impl Detector {
             Some(QuickCheckStep::FindHelpers(peer @ Peer { id, .. })) => {
                 self.host_probes.begin(now, peer, &self.prober);
                 self.heartbeats.add_missing_to_history(id, &mut self.prober);
+                let waited = self.attempts.get(id).map(|attempt| attempt.allowed_silence);
+                self.prober.note_waited_silence(id, waited.unwrap_or_default());
                 let helpers = self.suspicions.find_helpers(id, self.prober.settings.indirect_probes, roster, rng);
                 self.counters.suspicions += u64::from(self.quick_checks.ask(now, &helpers, roster, &mut self.prober));
             }
@@ -579,11 +546,8 @@ impl Detector {
         {
             return;
         }
-        let pauses = roster.present().map(|entry| {
-            let of_machine = self.pause_for_figure(self.stalls.of(entry.peer.id));
-            of_machine.max(self.prober.waves.patience(now, entry.peer.id))
-        });
-        let pause = pauses.fold(self.prober.settings.process_pause, Duration::max);
+        let pauses = roster.present().map(|entry| self.allowed_silence(now, entry, SilentPart::Process, roster));
+        let pause = pauses.max().unwrap_or_default();
         self.roll_calls.begin(now, cause, pause, roster, &mut self.prober);
     }
 
@@ -599,7 +563,6 @@ impl Detector {
             self.suspicions.suspects.insert(id);
             self.prober.act(DetectorAction::Suspect(id));
         }
-        self.suspicions.backoffs.delay_all(now, self.prober.health);
         if is_tiny_side(silent.len(), roster) {
             self.suspicions.hold_reports(now + self.prober.settings.evict_after);
             return;
@@ -627,9 +590,8 @@ impl Detector {
             return;
         }
         self.counters.probes_failed += 1;
-        // A link that is known to be cut says nothing about the packet loss on the others.
-        let is_beyond_cut = self.suspicions.is_on_small_side() && self.suspicions.suspects.contains(id);
-        if !self.suspicions.backoffs.is_reached_by_others(id) && !is_beyond_cut {
+        // A suspect is probably dead or behind a cut, so it says nothing about the packet loss on other links.
+        if !self.suspicions.suspects.contains(id) {
             self.prober.note_probe(false);
         }
         let timeout = self.prober.timeout(id);
@@ -640,12 +602,12 @@ impl Detector {
         if entry.state == MemberState::Reachable {
             self.prober.act(DetectorAction::GreetIfSeed(entry.peer.addr));
         }
-        let was_heard = || entry.last_heard().is_some_and(|heard| now.since(heard) < SILENCE_WHILE_POOR);
-        if self.health().is_poor() && was_heard() {
+        if self.is_excused_by_own_health(now, entry) {
             self.counters.suspicions_withheld += 1;
             return;
         }
         self.heartbeats.add_missing_to_history(id, &mut self.prober);
+        self.prober.note_waited_silence(id, attempt.allowed_silence);
         self.prober.add_to_history(id, Observation::Unanswered { probes: attempt.probes, timeout });
         if entry.state == MemberState::Reachable {
             self.host_probes.begin(now, attempt.burst.peer, &self.prober);
@@ -666,7 +628,7 @@ impl Detector {
         if let Some(entry) = roster.get(id)
             && self.suspicions.backoffs.is_reached_by_others(id)
         {
-            self.suspicions.allow_pause(id, now + self.allowed_pause(now, entry, roster));
+            self.suspicions.allow_pause(id, now + self.allowed_silence(now, entry, SilentPart::Host, roster));
         }
         if !is_new {
             return;
@@ -690,7 +652,7 @@ impl Detector {
             let finding = if is_final { Finding::Down } else { Finding::Silent };
             return self.suspicions.report(burst.peer, finding, u8::MAX, &mut self.prober);
         }
-        let is_backed_off = !is_final && !self.suspicions.backoffs.may_suspect(now, burst.peer.id);
+        let is_backed_off = !is_final && self.suspicions.backoffs.is_backed_off(now, burst.peer.id);
         if is_backed_off && self.prober.settings.uses(DetectorMechanism::Backoff) {
             self.counters.suspicions_withheld += 1;
             return;
@@ -746,7 +708,15 @@ impl Detector {
         self.reach_check = None;
     }
 
-    /// Notes that a message of another member arrived, so this one is not cut off.
+    /// Handles a probe whose sender holds this member as unreachable. A member that cannot send gets these too, and no
+    /// news. So only another message ends an isolation, such as the answer to a probe.
+    pub(crate) fn note_probe_for_lost(&mut self, now: Time, from: Peer) {
+        if self.connectivity().is_cut_off() && self.doubt_limit.take(now, from.id) {
+            self.prober.send_ping(now, from, ProbePurpose::LinkCheck);
+        }
+    }
+
+    /// Notes that any other message of a member arrived, so this one is not cut off.
     pub(crate) fn note_message(&mut self, now: Time) {
         if self.prober.connectivity.note_message(now) {
             // Their probes were lost in the cut, and they would keep the next round from sending new ones.
@@ -788,7 +758,6 @@ impl Detector {
                 self.counters.indirect_probes_received += 1;
                 if !self.indirect_probes.on_request(now, request, &mut self.prober) {
                     self.counters.indirect_probes_limited += 1;
-                    self.recover_with(now, from.id, roster);
                 }
             }
             Probe::Report { suspicion_number, suspect, requester, is_refused } => {

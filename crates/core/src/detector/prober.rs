@@ -7,7 +7,6 @@ use super::connectivity::Connectivity;
 use super::health::LocalHealth;
 use super::link::{AnswerRatio, FIRST_TIMEOUT, Links};
 use super::probe_burst::{ProbePurpose, SentProbe};
-use super::waves::Waves;
 use super::{DetectorAction, DetectorMechanism, DetectorSettings};
 use crate::membership::history::Observation;
 use crate::membership::roster::Roster;
@@ -22,10 +21,6 @@ pub const AWAITED_MAX: usize = 4_096;
 
 /// How long after a probe its answer is still accepted.
 pub(super) const AWAITED_FOR: Duration = Duration::from_secs(5);
-
-/// If a smaller share of its probes is answered, a member takes itself to be cut off from most of the cluster. It then
-/// probes fewer successors and suspects fewer members at once.
-const CUT_OFF_RATIO: f64 = 1.0 / 3.0;
 
 /// Links count as clean while at least this share of this member's probes is answered. The first unanswered probe then
 /// already makes it probe further successors.
@@ -56,7 +51,6 @@ pub(super) struct AwaitedProbe {
 pub(super) struct Prober {
     pub(super) settings: DetectorSettings,
     pub(super) links: Links,
-    pub(super) waves: Waves,
     pub(super) answer_ratio: AnswerRatio,
     pub(super) health: LocalHealth,
     pub(super) connectivity: Connectivity,
@@ -71,7 +65,6 @@ impl Prober {
     pub(super) fn new(settings: DetectorSettings, now: Time) -> Self {
         Self {
             links: Links::new(settings.probe_timeout, now),
-            waves: Waves::default(),
             answer_ratio: AnswerRatio::new(),
             health: LocalHealth::new(settings.uses(DetectorMechanism::HealthScore)),
             connectivity: Connectivity::new(&settings, now),
@@ -90,6 +83,13 @@ impl Prober {
 
     pub(super) fn add_to_history(&mut self, subject: NodeId, seen: Observation) {
         self.act(DetectorAction::AddToHistory { subject, seen });
+    }
+
+    /// Adds to the history of a member that its allowed silence has passed, if it had any.
+    pub(super) fn note_waited_silence(&mut self, subject: NodeId, allowed: Duration) {
+        if !allowed.is_zero() {
+            self.add_to_history(subject, Observation::SilenceWaitedOut { allowed });
+        }
     }
 
     /// Takes the actions that wait to be done, in order.
@@ -193,11 +193,15 @@ impl Prober {
             true if is_late_again => {}
             true => self.health.worsen(1),
         }
-        if self.links.has_run_since(sent_at) && self.settings.uses(DetectorMechanism::Waves) {
-            self.waves.note_answer(now, from, rtt, rtt > self.links.timeout(from));
+        if !self.links.has_run_since(sent_at) {
+            return;
         }
-        if (is_late || !was_unreachable) && self.links.has_run_since(sent_at) {
-            self.links.note_rtt(now, from, rtt, is_late);
+        let is_late_for_link = rtt > self.links.timeout(from);
+        let describes_link = self.links.late_answers.note(now, from, sent_at, is_late_for_link);
+        if is_late || !was_unreachable {
+            if describes_link {
+                self.links.note_rtt(from, rtt);
+            }
             if !is_late_again {
                 self.links.note_overall_rtt(rtt);
             }
@@ -211,11 +215,10 @@ impl Prober {
         self.connectivity.note_stall(now, stall);
     }
 
-    /// Notes that the remaining members answer this share of the probes. So the silence of the lost ones was neither
-    /// packet loss nor overload, and the brakes that it has set are released.
+    /// Notes that the remaining members answer this share of the probes. So the silence of the lost ones was no
+    /// packet loss, and the brakes that it has set are released.
     pub(super) fn note_working_links(&mut self, now: Time, answered: f64) {
         self.answer_ratio = AnswerRatio::with_ratio(answered);
-        self.health = LocalHealth::new(self.settings.uses(DetectorMechanism::HealthScore));
         self.failure_limit = TokenBucket::new(FAILURE_DATAGRAMS_PER_SECOND, FAILURE_DATAGRAMS_AT_ONCE, now);
     }
 
@@ -230,11 +233,6 @@ impl Prober {
     /// Whether nearly all probes are answered (see [`CLEAN_LINKS_RATIO`]).
     pub(super) const fn has_clean_links(&self) -> bool {
         self.answer_ratio.ratio() >= CLEAN_LINKS_RATIO
-    }
-
-    /// Whether so few probes are answered that this member, or most of the cluster, must be cut off.
-    pub(super) fn is_mostly_unanswered(&self) -> bool {
-        self.answer_ratio.ratio() < CUT_OFF_RATIO && self.settings.uses(DetectorMechanism::FewSuspicions)
     }
 
     /// Whether the rate limit on failure traffic is used up for now (see [`FAILURE_DATAGRAMS_PER_SECOND`]).

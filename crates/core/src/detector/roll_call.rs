@@ -1,5 +1,5 @@
 //! The roll call lets the small side of a cut avoid all lost members at once. Suspicions would take a minute for that,
-//! because a member that few others answer has few helpers, and may suspect only two members at a time.
+//! because a member that few others answer has few helpers.
 //!
 //! A member whose next successors are all silent probes a sample of the others, and then all of them, several times. It
 //! gives up as soon as more than a quarter has answered, so the large side of a cut pays for a sample at most. A roll

@@ -7,8 +7,6 @@ const FURTHER_SUCCESSORS: u32 = 4;
 /// two, silent members were found no sooner, and a partition of 128 members cost a third more packets in its worst
 /// second.
 const FURTHER_DOUBLED_MAX: u32 = 6;
-/// How often [`FURTHER_SUCCESSORS`] doubles, at most, while most probes of this member stay unanswered.
-const FURTHER_DOUBLED_WHILE_CUT_OFF_MAX: u32 = 1;
 
 /// The successors that one round has probed so far.
 #[derive(Debug)]
@@ -19,13 +17,11 @@ pub(super) struct SuccessorRun {
     silent: u32,
     /// Whether all members so far were silent.
     is_silent: bool,
-    doubled_max: u32,
 }
 
 impl SuccessorRun {
-    pub(super) const fn new(is_mostly_unanswered: bool) -> Self {
-        let doubled_max = if is_mostly_unanswered { FURTHER_DOUBLED_WHILE_CUT_OFF_MAX } else { FURTHER_DOUBLED_MAX };
-        Self { wanted: 1, silent: 0, is_silent: true, doubled_max }
+    pub(super) const fn new() -> Self {
+        Self { wanted: 1, silent: 0, is_silent: true }
     }
 
     /// Notes that a successor is probed. Returns whether to probe the next successor as well. A suspected member never
@@ -33,7 +29,7 @@ impl SuccessorRun {
     pub(super) fn note(&mut self, is_silent: bool, is_suspected: bool) -> bool {
         self.is_silent &= is_silent;
         if self.is_silent {
-            self.wanted = self.wanted.max(FURTHER_SUCCESSORS << self.silent.min(self.doubled_max));
+            self.wanted = self.wanted.max(FURTHER_SUCCESSORS << self.silent.min(FURTHER_DOUBLED_MAX));
             self.silent += 1;
         } else if !is_suspected {
             self.wanted -= 1;

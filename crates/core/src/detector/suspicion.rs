@@ -28,10 +28,6 @@ use crate::wire::Probe;
 /// Limit on the suspicions that a member has open at once. Further suspects wait for the next round.
 pub const SUSPICIONS_MAX: usize = 64;
 
-/// Limit on open suspicions while hardly any member answers this one. Otherwise, a few members that reach only each
-/// other would all probe the whole rest of the cluster, for status updates that are worth little.
-pub const SUSPICIONS_WHILE_CUT_OFF_MAX: usize = 2;
-
 /// How long to wait for the report of a helper before asking it again.
 const ASK_HELPER_AGAIN_AFTER: Duration = Duration::from_millis(150);
 
@@ -60,10 +56,6 @@ const FINAL_CHECK_TIMEOUTS_MIN: u32 = 30;
 /// one in each timeout would take half a minute on a slow link.
 const FINAL_CHECK_GAP_MAX: Duration = Duration::from_millis(150);
 
-/// At first, only the helper that reached the suspect last time is asked. If the suspicion is still open after this
-/// many probe timeouts, other helpers are asked as well.
-const KNOWN_HELPER_TIMEOUTS: u32 = 2;
-
 /// The time that a suspect takes to answer lengthens its timeout, but counts as this at most. A member that takes
 /// longer has stalled, and its next answers will be faster.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(1);
@@ -76,8 +68,7 @@ struct Suspicion {
     helpers: SortedMap<NodeId, HelpRequest>,
     opened: Time,
     until: Time,
-    /// Silence confirms nothing before this time: the suspect answered as late in earlier waves of latency, or only
-    /// its process stands still.
+    /// Silence confirms nothing before this time: the suspect may still be silent.
     patient_until: Time,
     /// Whether new evidence came in. The next wake-up evaluates it, when all datagrams that have arrived are read.
     has_new_evidence: bool,
@@ -165,7 +156,7 @@ impl Suspicions {
             last_helper: None,
             last_cleared_at: None,
             last_evidence_at: now,
-            backoffs: SuspicionBackoffs::new(now),
+            backoffs: SuspicionBackoffs::default(),
             is_on_small_side: false,
             reports_held_until: now,
         }
@@ -203,9 +194,7 @@ impl Suspicions {
 
     /// Whether the limits allow another suspicion, or with `is_final` another final check.
     pub(super) fn has_room(&self, now: Time, is_final: bool, prober: &Prober) -> bool {
-        let is_cut_off = prober.is_mostly_unanswered() && !is_final;
-        let most = if is_cut_off { SUSPICIONS_WHILE_CUT_OFF_MAX } else { SUSPICIONS_MAX };
-        self.len() < most && (is_final || !prober.is_failure_limit_reached(now))
+        self.len() < SUSPICIONS_MAX && (is_final || !prober.is_failure_limit_reached(now))
     }
 
     /// The number of open suspicions.
@@ -241,20 +230,19 @@ impl Suspicions {
         };
         // If there are few helpers, this member sends most probes itself, one in each timeout. So the suspicion stays
         // open longer.
-        let helpers = possible_helpers(id, roster).min(prober.settings.indirect_probes);
+        let helpers = possible_helpers(id, roster).saturating_sub(self.lost_beside(id, roster));
+        let helpers = helpers.min(prober.settings.indirect_probes);
         let helpers = u32::try_from(helpers).unwrap_or(u32::MAX);
         let timeouts = timeouts + probes.saturating_sub(helpers.saturating_mul(each));
-        let silent_since = burst.began(now);
-        let patient_until = now.max(silent_since + prober.waves.patience(now, id));
         // The timeout is already stretched by the local health score.
-        let until = patient_until + prober.health.stretch(open).max(prober.timeout_after_loss(id) * timeouts);
+        let until = now + prober.health.stretch(open).max(prober.timeout_after_loss(id) * timeouts);
         let suspicion = Suspicion {
             number: prober.next_number(),
             burst: ProbeBurst { next_at: now, ..burst },
             helpers: SortedMap::new(),
             opened: now,
             until,
-            patient_until,
+            patient_until: now,
             has_new_evidence: false,
             is_final,
             is_restarted: false,
@@ -262,18 +250,7 @@ impl Suspicions {
             slowest_answer: Duration::ZERO,
         };
         self.open.insert(id, suspicion);
-        let known =
-            self.backoffs.known_helper(id).filter(|by| roster.is_reachable(*by) && !self.suspects.contains(*by));
-        if let Some(by) = known
-            && !is_final
-            && prober.settings.uses(DetectorMechanism::KnownHelper)
-        {
-            // If only the link between this member and the suspect is cut, the report of this one helper is enough to
-            // show that.
-            self.ask_helper(now, id, by, roster, prober);
-        } else {
-            self.ask_further_helpers(now, id, prober.settings.indirect_probes, roster, rng, prober);
-        }
+        self.ask_further_helpers(now, id, prober.settings.indirect_probes, roster, rng, prober);
         let helpers = self.open[&id].helpers.len();
         prober.add_to_history(id, Observation::HelpersAsked { helpers, is_final });
     }
@@ -477,10 +454,8 @@ impl Suspicions {
             self.ask_helper(now, id, other, roster, prober);
         }
         let suspicion = &self.open[&id];
-        // There may also have been no helper at first, and one is reachable by now.
-        if suspicion.helpers.len() <= 1 && now >= suspicion.opened + timeout * KNOWN_HELPER_TIMEOUTS {
-            lost = lost.max(prober.settings.indirect_probes - suspicion.helpers.len());
-        }
+        // There may have been too few helpers at first.
+        lost = lost.max(prober.settings.indirect_probes.saturating_sub(suspicion.helpers.len()));
         let gap = if suspicion.is_final { timeout.min(prober.health.stretch(FINAL_CHECK_GAP_MAX)) } else { timeout };
         self.ask_further_helpers(now, id, lost, roster, rng, prober);
         let burst = &mut self.open.get_mut(&id).expect("just looked at").burst;
@@ -552,14 +527,9 @@ impl Suspicions {
             SuspicionState::Open => {}
             SuspicionState::Cleared { by } => {
                 let Some(suspicion) = self.open.remove(&id) else { return };
-                self.backoffs.delay_all(now, prober.health);
-                self.backoffs.note_cleared(now, id, by);
+                self.backoffs.note_cleared(now, id);
                 if suspicion.is_final {
                     prober.act(DetectorAction::NotGone { id, by });
-                }
-                if !suspicion.burst.probes.iter().any(|probe| probe.was_answered) {
-                    // Other members reach the suspect and this member does not, so this member itself may be at fault.
-                    prober.health.worsen(1);
                 }
                 prober.add_to_history(id, Observation::Cleared { by });
             }
@@ -575,7 +545,10 @@ impl Suspicions {
                         prober.act(DetectorAction::NotGone { id, by: None });
                         return;
                     }
-                    (true, false) => Finding::Down,
+                    (true, false) => {
+                        self.backoffs.end_final_check(id, witnesses.into());
+                        Finding::Down
+                    }
                     (false, true) => Finding::Lossy,
                     (false, false) => Finding::Silent,
                 };
@@ -656,10 +629,9 @@ impl Suspicions {
         }
         let was_final = self.open.remove(&id).is_some_and(|suspicion| suspicion.is_final);
         if was_final {
+            self.backoffs.end_final_check(id, reports);
             prober.act(DetectorAction::NotGone { id, by: None });
         }
-        prober.health.worsen(1);
-        self.backoffs.delay_all(now, prober.health);
         prober.add_to_history(id, Observation::Undecided { reports });
         let is_silent = !prober.connectivity.has_message_since(opened);
         if reports == 0 && others > 0 && is_silent {

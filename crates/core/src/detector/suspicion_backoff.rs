@@ -1,14 +1,10 @@
-//! When a member may be suspected again. Suspicions that others did not confirm delay the next ones.
+//! When a member may be suspected again. A suspicion that others did not confirm delays the next one.
 
 use std::time::Duration;
 
-use super::health::LocalHealth;
 use crate::membership::NodeId;
 use crate::sorted_map::SortedMap;
 use crate::time::Time;
-
-/// After a suspicion that was not confirmed, the next one must wait this long for each point of the local health score.
-const SUSPICION_DELAY: Duration = Duration::from_millis(500);
 
 /// Longest time, in seconds, before a member that others reached is suspected again. It starts at one second and
 /// doubles each time.
@@ -21,29 +17,15 @@ struct SuspicionBackoff {
     cleared_count: u32,
     /// No new suspicion of the member begins before this time.
     until: Time,
-    /// The helper that reached the member when it was last suspected.
-    cleared_by: Option<NodeId>,
 }
 
 /// Members that are not suspected again for a while, mostly because others reach them.
-#[derive(Debug)]
+#[derive(Default, Debug)]
 pub(super) struct SuspicionBackoffs {
     by_member: SortedMap<NodeId, SuspicionBackoff>,
-    /// No suspicion of any member begins before this time. It is set after a suspicion that was not confirmed. The
-    /// worse the local health score is, the later it is.
-    not_before: Time,
 }
 
 impl SuspicionBackoffs {
-    pub(super) const fn new(now: Time) -> Self {
-        Self { by_member: SortedMap::new(), not_before: now }
-    }
-
-    /// Whether a suspicion of the member may begin.
-    pub(super) fn may_suspect(&self, now: Time, id: NodeId) -> bool {
-        now >= self.not_before && !self.is_backed_off(now, id)
-    }
-
     /// Whether the member must not be suspected or checked again yet, because that was done lately.
     pub(super) fn is_backed_off(&self, now: Time, id: NodeId) -> bool {
         self.by_member.get(&id).is_some_and(|backoff| now < backoff.until)
@@ -54,24 +36,12 @@ impl SuspicionBackoffs {
         self.by_member.get(&id).is_some_and(|backoff| backoff.cleared_count > 0)
     }
 
-    /// The helper that reached the member when it was last suspected.
-    pub(super) fn known_helper(&self, id: NodeId) -> Option<NodeId> {
-        self.by_member.get(&id).and_then(|backoff| backoff.cleared_by)
-    }
-
-    /// Delays the next suspicion of any member.
-    pub(super) fn delay_all(&mut self, now: Time, health: LocalHealth) {
-        self.not_before = now + SUSPICION_DELAY * u32::from(health.score());
-    }
-
     /// Delays the next suspicion of a member, because others reach it.
-    pub(super) fn note_cleared(&mut self, now: Time, id: NodeId, by: Option<NodeId>) {
-        let backoff =
-            self.by_member.entry(id).or_insert(SuspicionBackoff { cleared_count: 0, until: now, cleared_by: by });
+    pub(super) fn note_cleared(&mut self, now: Time, id: NodeId) {
+        let backoff = self.by_member.entry(id).or_insert(SuspicionBackoff { cleared_count: 0, until: now });
         let seconds = (1 << backoff.cleared_count.min(3)).min(SUSPICION_BACKOFF_SECONDS_MAX);
         backoff.until = now + Duration::from_secs(1) * seconds;
         backoff.cleared_count += 1;
-        backoff.cleared_by = by;
     }
 
     /// Makes the next delay of a member the shortest one.
@@ -84,7 +54,15 @@ impl SuspicionBackoffs {
     /// Delays the next final check of a member: if it were repeated at once, chance would find the member gone in the
     /// end.
     pub(super) fn note_final_check(&mut self, id: NodeId, until: Time) {
-        self.by_member.insert(id, SuspicionBackoff { cleared_count: 0, until, cleared_by: None });
+        self.by_member.insert(id, SuspicionBackoff { cleared_count: 0, until });
+    }
+
+    /// Ends that delay after a final check with helpers that found no sign of life. It may have lacked probes, or met a
+    /// hold that is soon over.
+    pub(super) fn end_final_check(&mut self, id: NodeId, helpers: usize) {
+        if helpers > 0 {
+            self.remove(id);
+        }
     }
 
     /// Ends the delay of a member that has answered, so it may be suspected as soon as it is silent again. The delay

@@ -139,6 +139,17 @@ fn in_poor_health_only_a_long_silence_starts_a_suspicion() {
 }
 
 #[test]
+fn poor_health_ends_although_no_member_answers() {
+    let mut bench = DetectorBench::new(20);
+    bench.detector.prober.health.worsen(8);
+    for second in 1..=9 {
+        bench.run(after(second * 1_000), |_| false, |_, _| None);
+        bench.detector.remove_outdated(bench.now, &bench.roster);
+    }
+    assert_eq!(bench.detector.health().score(), 0);
+}
+
+#[test]
 fn failure_traffic_stays_within_its_rate_limit() {
     let mut bench = DetectorBench::new(20);
     let ask = |case| Probe::Ask { suspicion_number: case, suspect: peer(2), probes: 3, wait_ms: 10, is_quick: false };
@@ -362,18 +373,14 @@ fn asked(acts: &[DetectorAction]) -> Vec<u64> {
 }
 
 #[test]
-fn while_a_link_stays_cut_only_the_known_helper_is_asked() {
+fn while_a_link_stays_cut_the_helpers_are_seldom_asked() {
     let mut bench = DetectorBench::new(20);
     let cut = bench.roster.successors().next().expect("there are others").0;
     let acts = bench.run(after(3_000), |id| id != cut, |_, _| Some((6, 6)));
-    let first = asked(&acts);
-    assert!(
-        first.len() >= bench.detector.prober.settings.indirect_probes,
-        "the first time several are asked: {first:?}"
-    );
+    let helpers = bench.detector.prober.settings.indirect_probes;
+    assert!(asked(&acts).len() >= helpers);
     let acts = bench.run(after(120_000), |id| id != cut, |_, _| Some((6, 6)));
-    let again = asked(&acts);
-    assert!((5..=20).contains(&again.len()) && again.iter().all(|id| *id == again[0]), "{again:?}");
+    assert!((5..=20).contains(&(asked(&acts).len() / helpers)), "{:?}", asked(&acts));
     assert!(acts.iter().all(|act| !matches!(act, DetectorAction::PublishFailure { .. })));
 }
 

@@ -163,4 +163,10 @@ pub enum Fatal {
         /// The address of that member.
         addr: SocketAddr,
     },
+    /// When this member joined, the other members had no room for it.
+    #[error("the cluster is full: each member lists at most {limit} others that run or are held for a partition")]
+    ClusterFull {
+        /// The limit on the members.
+        limit: usize,
+    },
 }

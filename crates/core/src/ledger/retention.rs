@@ -33,7 +33,11 @@ impl dyn LedgerRole + '_ {
     pub fn learn(&mut self, statement: RankedStatement, learned_from: LearnedFrom, age: Duration) {
         let slot = statement.slot();
         let class = StatementClass::of(&statement);
+        let rank = statement.rank;
         if !self.ledger().store_if_newer(statement, learned_from, age) {
+            if learned_from == LearnedFrom::OtherAgent {
+                self.after_reading_again(&slot, rank);
+            }
             return;
         }
         self.after_learning(&slot);

@@ -2,7 +2,7 @@
 
 use super::Ledger;
 use crate::membership::NodeId;
-use crate::records::shared::{RankedStatement, SharedId, StatementSlot, SyncState};
+use crate::records::shared::{Rank, RankedStatement, SharedId, StatementSlot, SyncState};
 
 /// The owner of a ledger. The ledger itself is a member that only reads; an agent reacts at these points.
 ///
@@ -24,6 +24,9 @@ pub trait LedgerRole {
 
     /// A statement was stored.
     fn after_learning(&mut self, _slot: &StatementSlot) {}
+
+    /// Another agent publishes a statement of this rank, which is no news.
+    fn after_reading_again(&mut self, _slot: &StatementSlot, _rank: Rank) {}
 
     /// A statement was dropped that bore on these ids. `was_ended` says that it is a change which a removal had ended.
     fn after_collection(&mut self, _statement: &RankedStatement, _was_ended: bool, _ids: &[SharedId]) {}

@@ -19,6 +19,11 @@ pub const HOST_ANSWERED: &str = "its host accepted a connection";
 pub enum Observation {
     /// A heartbeat of the member did not arrive, so this member probed it.
     HeartbeatMissed,
+    /// The member was silent for as long as its pauses and the latency spikes of its link allow.
+    SilenceWaitedOut {
+        /// That time.
+        allowed: Duration,
+    },
     /// The member did not answer the probes of this one.
     Unanswered {
         /// How many probes in a row were not answered.
@@ -140,6 +145,9 @@ impl Observation {
         let by = self.by().map(name).unwrap_or_default();
         match *self {
             Self::HeartbeatMissed => format!("{me} missed its heartbeat"),
+            Self::SilenceWaitedOut { allowed } => {
+                format!("{me} waited out a silence of {} ms, for pauses or latency spikes", allowed.as_millis())
+            }
             Self::Unanswered { probes, timeout } => {
                 format!(
                     "{me} sent {} and got no answer within {timeout:.0?}",

@@ -32,9 +32,9 @@ const RESTARTS_END_AFTER: Duration = Duration::from_secs(3);
 /// meanwhile.
 const SILENT_ADDRESS_PAUSE: Duration = Duration::from_secs(3);
 
-/// Time until the seeds are tried again while no other member is known. It doubles, up to [`SEEDS_AGAIN_AFTER_MAX`].
+/// Time until the seeds are tried again while no other member is reached. It doubles, up to [`SEEDS_AGAIN_AFTER_MAX`].
 const SEEDS_AGAIN_AFTER_MIN: Duration = Duration::from_millis(150);
-/// Longest time until the seeds are tried again while no other member is known.
+/// Longest time until the seeds are tried again while no other member is reached.
 const SEEDS_AGAIN_AFTER_MAX: Duration = Duration::from_secs(2);
 
 /// Minimum time between two tries of seeds and remembered addresses that this member does not reach.
@@ -105,10 +105,12 @@ pub(crate) struct Contacts {
 
 /// What [`Contacts`] must know about the members.
 pub(crate) trait PresentMembers {
-    /// Whether no other member is present.
-    fn is_alone(&self) -> bool;
     /// How many members this one reaches, itself included.
     fn connected_len(&self) -> u32;
+    /// Whether this member reaches no other.
+    fn is_alone(&self) -> bool {
+        self.connected_len() == 1
+    }
     /// Whether a present member listens at an address.
     fn is_present_at(&self, addr: SocketAddr) -> bool;
     /// Whether this member reaches one at an address.
@@ -380,7 +382,7 @@ impl Contacts {
     fn ask_seeds(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
         let seeds: Vec<_> = self.seeds().collect();
         for addr in seeds {
-            // While no other member is known, a new try is most urgent. An answer to an earlier question still counts.
+            // While no other member is reached, a new try is most urgent. An answer to an earlier question still counts.
             self.ask_now(addr, now, rng);
         }
         self.seed_rounds += 1;

@@ -21,7 +21,7 @@ use crate::records::MemberRecord;
 use crate::sorted_map::SortedSet;
 use crate::time::Time;
 
-/// Limit on known members, in any state. Further members are not added.
+/// Limit on known members, in any state. Absent members make room for further ones, and present ones do not.
 pub const MEMBERS_MAX: usize = 20_000;
 
 /// How many children each member has in the tree along which gossip is sent.
@@ -36,8 +36,8 @@ pub(crate) struct Roster {
     present: Ring,
     /// The reachable and the suspected members. Only these members pass gossip on.
     reachable_ring: Ring,
-    /// The members that are down or have left.
-    absent: SortedSet<NodeId>,
+    /// The members that are down or have left, in the order in which they make room.
+    absent: SortedSet<AbsentKey>,
     /// Counts the changes that `revision()` describes.
     revision: u64,
     /// All members, sorted by the hash of the address and then by id.
@@ -54,6 +54,22 @@ pub(crate) struct Roster {
     pub(crate) tombstones_limited: u64,
     has_had_workers: bool,
     has_had_zones: bool,
+}
+
+/// Those that have left come first, then those that are known to have ended, and among equals the oldest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct AbsentKey {
+    is_down: bool,
+    may_return: bool,
+    since: Time,
+    id: NodeId,
+}
+
+impl AbsentKey {
+    fn new(entry: &RosterEntry) -> Self {
+        let is_down = entry.state == MemberState::Down;
+        Self { is_down, may_return: entry.is_down_without_proof(), since: entry.since, id: entry.peer.id }
+    }
 }
 
 /// The hash by which members are looked up by address. Different addresses may share one.
@@ -146,9 +162,9 @@ impl Roster {
         self.reachable_ring.len()
     }
 
-    /// The members that are down or have left, in order of their ids.
+    /// The members that are down or have left, in the order in which they make room.
     pub(crate) fn absent(&self) -> impl Iterator<Item = (NodeId, &RosterEntry)> {
-        self.absent.iter().map(|id| (*id, &self.entries[*id]))
+        self.absent.iter().map(|key| (key.id, &self.entries[key.id]))
     }
 
     /// A number that grows whenever a member is added, replaced or removed, or its own record or a status update about
@@ -261,9 +277,9 @@ impl Roster {
     /// Adds a member to the indices for its state.
     fn add_to_indices(&mut self, place: Place) {
         self.revision += 1;
-        let (id, entry) = self.entries.at(place);
+        let (_, entry) = self.entries.at(place);
         if !entry.state.is_present() {
-            self.absent.insert(id);
+            self.absent.insert(AbsentKey::new(entry));
             return;
         }
         self.present.insert(place, &self.entries);
@@ -278,9 +294,9 @@ impl Roster {
     /// Removes a member from the indices for its state. Must be called before the state changes.
     fn remove_from_indices(&mut self, place: Place) {
         self.revision += 1;
-        let (id, entry) = self.entries.at(place);
+        let (_, entry) = self.entries.at(place);
         if !entry.state.is_present() {
-            self.absent.remove(&id);
+            self.absent.remove(&AbsentKey::new(entry));
             return;
         }
         self.present.remove(place, &self.entries);

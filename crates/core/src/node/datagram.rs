@@ -13,8 +13,8 @@ use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::{Key, Owner};
 use crate::time::Time;
 use crate::wire::{
-    DatagramBuilder, DatagramKind, DatagramRefusal, Fingerprints, HEADER_BYTES, Header, Hello, MEMBERS_BYTES, Record,
-    RefusalReason, SIGNATURE_SECTION_BYTES, Section, Sections, WIRE_OLDEST, WIRE_REQUIRED, WireError,
+    DatagramBuilder, DatagramKind, DatagramRefusal, Fingerprints, HEADER_BYTES, Header, Hello, MEMBERS_BYTES, Probe,
+    Record, RefusalReason, SIGNATURE_SECTION_BYTES, Section, Sections, WIRE_OLDEST, WIRE_REQUIRED, WireError,
     had_room_for_rules_hash, members_within,
 };
 
@@ -107,17 +107,17 @@ impl Node {
         known.note_heard(now);
         self.members.address_signs.note_gossip(now, known, from);
         let sender = *known.peer;
-        self.detector.note_message(now);
-        self.note_gossip_for_notices(now);
         self.check_namesake(now, &sender, out);
         let mut result = Ok(());
         let mut has_updates = false;
+        let mut is_probe_for_lost = false;
         let mut theirs = None;
         let mut rules_hash = had_room_for_rules_hash(body).then_some(0);
         for section in Sections::new(body) {
             match &section {
                 Ok(Section::StatusUpdates { .. } | Section::SignedUpdates { .. }) => has_updates = true,
                 Ok(Section::Fingerprints(fingerprints)) => theirs = Some(fingerprints.members),
+                Ok(Section::Probe(Probe::Ping { suspicion, .. })) => is_probe_for_lost = suspicion.is_some(),
                 Ok(Section::Rules(hash)) => rules_hash = Some(*hash),
                 _ => {}
             }
@@ -126,6 +126,12 @@ impl Node {
                 Err(error) => Err(self.malformed(error)),
             };
             result = result.and(taken);
+        }
+        if is_probe_for_lost {
+            self.detector.note_probe_for_lost(now, sender);
+        } else {
+            self.detector.note_message(now);
+            self.note_gossip_for_notices(now);
         }
         if let Some(hash) = rules_hash {
             self.on_rules_hash(now, sender, hash, out);

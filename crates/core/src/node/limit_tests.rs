@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::records::storing::ORPHANS_KEPT;
 use super::*;
+use crate::effect::Fatal;
 use crate::effect::StreamFailure;
 use crate::membership::Generation;
 use crate::membership::roster::{MEMBER_TOMBSTONES_MAX, MEMBERS_MAX};
@@ -17,6 +18,7 @@ use crate::wire::{
     BodyRef, DatagramBuilder, DatagramKind, Fingerprints, Header, Hello, MEMBERS_BYTES, Proof, Record, RecordBody,
     Section, Sections, encode_instance, encode_member,
 };
+use crate::wire::{DeltaRequest, FrameRequest};
 
 const NEIGHBOUR: Peer = Peer { id: NodeId(7), addr: addr(7), generation: Generation::first(1), nonce: 77 };
 
@@ -326,6 +328,51 @@ fn members_are_added_up_to_a_limit() {
     }
     assert_eq!(pressed.node.queues().members, MEMBERS_MAX);
     assert_eq!(pressed.node.counters().members_limited, 6);
+}
+
+/// Adds strangers, each at an address of its own.
+fn add_strangers(pressed: &mut NodeUnderTest, numbers: std::ops::Range<u64>) -> Vec<Peer> {
+    let peers: Vec<_> = numbers.map(|number| Peer { addr: addr(100 + number as u16), ..stranger(number) }).collect();
+    for peer in &peers {
+        pressed.node.add_reported(pressed.now, *peer, false, &mut pressed.out);
+    }
+    peers
+}
+
+#[test]
+fn members_that_have_left_make_room_first_and_present_ones_never() {
+    let mut pressed = NodeUnderTest::new();
+    let full = MEMBERS_MAX as u64;
+    let peers = add_strangers(&mut pressed, 0..full);
+    pressed.node.mark_down(pressed.now, peers[0], &mut pressed.out);
+    pressed.now = pressed.now + Duration::from_secs(1);
+    pressed.node.handle_left_member(pressed.now, peers[1], &mut pressed.out);
+    let are_known =
+        |pressed: &NodeUnderTest| [0, 1, 2].map(|index| pressed.node.reachability(peers[index].id).is_some());
+    add_strangers(&mut pressed, full..full + 1);
+    assert_eq!(are_known(&pressed), [true, false, true]);
+    add_strangers(&mut pressed, full + 1..full + 3);
+    assert_eq!(are_known(&pressed), [false, false, true]);
+    assert_eq!((pressed.node.roster.present_len(), pressed.node.counters().members_limited), (MEMBERS_MAX, 1));
+}
+
+#[test]
+fn a_joining_member_stops_if_the_cluster_is_full() {
+    let config = Config { must_join: true, ..NodeUnderTest::new().node.config };
+    let mut pressed = NodeUnderTest { node: Node::new(config, Time::ZERO), ..NodeUnderTest::new() };
+    let is_fatal = |event: &Event| matches!(event, Event::Fatal(Fatal::ClusterFull { limit: MEMBERS_MAX }));
+    add_strangers(&mut pressed, 0..MEMBERS_MAX as u64);
+    assert!(!pressed.out.events.iter().any(is_fatal));
+    add_strangers(&mut pressed, MEMBERS_MAX as u64..MEMBERS_MAX as u64 + 1);
+    assert!(pressed.out.events.iter().any(is_fatal) && !pressed.node.is_ready());
+}
+
+#[test]
+fn a_request_names_few_owners_and_the_others_stay_wanted() {
+    let want: Vec<_> = (0..10_000).map(|id| DeltaRequest { id: NodeId(id), epoch: 1, since: 0, whole: true }).collect();
+    let FrameRequest::Trade { want: named, .. } = NodeUnderTest::new().node.ask_for(&want) else { panic!("a trade") };
+    assert!(named.len() < 500);
+    assert_eq!([named, exchange::remaining_wants(&want, &[])].concat(), want);
 }
 
 #[test]

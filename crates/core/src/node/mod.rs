@@ -199,7 +199,7 @@ impl Node {
             Input::PortClosed(_) | Input::Doubt(_) if self.has_left => return Err(InputError::HasLeft),
             Input::PortClosed(addr) => self.on_port_closed(now, addr, out),
             Input::Doubt(id) => self.detector.doubt(now, id, &self.roster),
-            Input::HostAnswered(id) => self.detector.on_host_answered(id),
+            Input::HostAnswered(id) => self.detector.on_host_answered(now, id, &self.roster),
             Input::Request { from, token, bytes } => self.on_request(now, from, token, &bytes, out)?,
             Input::Response { token, result } => self.on_response(now, token, result, out)?,
             Input::Register(instance) => self.register(now, &instance, out)?,

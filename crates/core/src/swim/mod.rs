@@ -81,7 +81,7 @@ pub(crate) struct SwimActions {
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct OwnCondition {
     /// Whether answers to this member came late in the last minutes.
-    pub(crate) has_waves: bool,
+    pub(crate) has_slow_links: bool,
     /// Whether its process has stalled within the last period.
     pub(crate) has_stalled: bool,
     /// Whether its local health score is poor.
@@ -118,7 +118,7 @@ impl Swim {
             may_have_doubts = true;
             match timer {
                 Timer::SendIndirectProbe { probed_id, .. } => {
-                    let may_be_slow = own.has_waves || was_reported(roster, probed_id.id);
+                    let may_be_slow = own.has_slow_links || was_reported(roster, probed_id.id);
                     self.end_direct_probe(timer, may_be_slow, own.has_stalled);
                 }
                 _ => self.fire(timer),

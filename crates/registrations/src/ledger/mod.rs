@@ -31,7 +31,7 @@ pub use sessions::{SESSIONS_MAX, SessionRefusal};
 pub use writes::{Removal, WriteRefusal};
 
 use tidings_core::ledger::{
-    Claim, IdSpace, Ledger, LedgerRole, RankedStatement, Replica, SharedId, StatementSlot, SyncState,
+    Claim, IdSpace, Ledger, LedgerRole, Rank, RankedStatement, Replica, SharedId, StatementSlot, SyncState,
 };
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
@@ -141,6 +141,10 @@ impl LedgerRole for AgentLedger {
         self.unpublish(slot);
         self.choose_publication(slot);
         self.follow_statement(slot);
+    }
+
+    fn after_reading_again(&mut self, slot: &StatementSlot, rank: Rank) {
+        self.restate_missed_end(slot, rank);
     }
 
     fn after_sync_state(&mut self, agent: NodeId, sync: Option<SyncState>) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::AgentLedger;
-use tidings_core::ledger::{Claim, KEEPERS, LearnedFrom, RankedStatement, StatementSlot};
+use tidings_core::ledger::{Claim, KEEPERS, LearnedFrom, Rank, RankedStatement, StatementSlot};
 
 /// How long an agent leaves it to the keepers to publish a statement that it has derived or restored.
 const KEEPERS_FIRST: Duration = Duration::from_secs(2);
@@ -51,6 +51,16 @@ impl AgentLedger {
             true if !is_published => self.publishing.add(&kept.statement),
             false if is_published => self.unpublish(slot),
             _ => {}
+        }
+    }
+
+    /// Members read a page only when it changes. So one that has dropped the end of a change at its limit, and then
+    /// finds the change on its disk, would apply it for good. It publishes the change, and gets the end anew.
+    pub(crate) fn restate_missed_end(&mut self, slot: &StatementSlot, published: Rank) {
+        let Some(kept) = self.ledger.store.at(slot) else { return };
+        let is_overdue = self.ledger.clock.now() >= kept.learned_at + KEEPERS_FIRST;
+        if kept.statement.claim.is_end_of_change() && published < kept.statement.rank && is_overdue {
+            self.state(RankedStatement { rank: kept.statement.rank.edited(), ..kept.statement.clone() });
         }
     }
 

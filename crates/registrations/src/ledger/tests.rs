@@ -407,6 +407,24 @@ fn a_timed_maintenance_keeps_its_length_when_a_fast_clock_joins() {
 }
 
 #[test]
+fn an_agent_that_has_missed_the_end_of_a_change_gets_it_when_it_publishes_the_change() {
+    let mut informed = agent(1);
+    let replica = registered(&mut informed, "web/1", 0);
+    informed.change(&id("web/1"), FieldChange::Weight(12), false).unwrap();
+    let change = informed.store.about(id("web/1")).find(|one| one.claim.is_change()).unwrap().clone();
+    informed.learn_derived(change.end_of_change().unwrap());
+    // The page with the end goes out before the other agent can read it.
+    run(std::slice::from_mut(&mut informed), Duration::from_secs(10));
+    let mut returned = started(2, Duration::from_secs(10), Vec::new());
+    see(&mut returned, NodeId(1), &replica);
+    returned.role().learn(change, LearnedFrom::Disk, Duration::ZERO);
+    assert!(returned.changes_for(&replica).weight.is_some());
+    let mut all = [returned, informed];
+    run(&mut all, Duration::from_secs(1));
+    assert!(all.iter().all(|ledger| ledger.changes_for(&replica).weight.is_none()));
+}
+
+#[test]
 fn the_journal_has_the_format_that_later_releases_must_read() {
     let mut ledger = agent(1);
     remove(&mut ledger, "web/1", Retention::Lasting);

@@ -6,6 +6,7 @@ use std::io::{self, IsTerminal, Write};
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use tidings_core::detector::DetectorMechanism;
 use tidings_sim::fuzz::{self, FaultKind, FuzzTrial};
 use tidings_sim::scenario::Scenario;
 
@@ -25,6 +26,9 @@ pub(crate) struct FuzzArgs {
     /// Run only one family of scenarios
     #[arg(long, value_name = "FAMILY")]
     only: Option<TrialFamily>,
+    /// A mechanism of the detector to turn off, to see what it is needed for. Failures are only counted
+    #[arg(long, hide = true, value_parser = mechanism)]
+    leave_out: Vec<DetectorMechanism>,
     /// Give the members identities
     #[arg(long)]
     identities: bool,
@@ -42,16 +46,31 @@ enum TrialFamily {
     Independent,
     /// Joins, stops, address changes and network faults that follow each other closely, from 2 members on
     Overlapping,
+    /// The reduced scenarios of earlier failures, with other times and networks; `--without` does not apply
+    Varied,
+    /// Small clusters whose members begin with random health scores, backoffs, loss figures and latencies
+    Scrambled,
 }
 
 impl FuzzArgs {
     fn draw(&self, family: TrialFamily, seed: u64) -> Scenario {
-        let scenario = match family {
+        let mut scenario = match family {
             TrialFamily::Independent => fuzz::draw(seed, &self.without),
             TrialFamily::Overlapping => fuzz::draw_overlapping(seed, &self.without),
+            TrialFamily::Varied => fuzz::draw_varied(seed),
+            TrialFamily::Scrambled => fuzz::draw_scrambled(seed, &self.without),
         };
+        for mechanism in &self.leave_out {
+            scenario.tuning.leave_out(*mechanism);
+        }
         if self.identities { fuzz::with_identities(scenario) } else { scenario }
     }
+}
+
+fn mechanism(name: &str) -> Result<DetectorMechanism, String> {
+    let names: Vec<_> = DetectorMechanism::ALL.iter().map(|mechanism| format!("{mechanism:?}")).collect();
+    let words: Vec<_> = names.iter().map(String::as_str).zip(DetectorMechanism::ALL.iter().copied()).collect();
+    tidings_core::grammar::parse_word(name, &words)
 }
 
 /// Returns whether all seeds have held.
@@ -74,8 +93,8 @@ pub(crate) fn run(args: &FuzzArgs) -> Result<bool, CommandFailure> {
         print_hashes(&trials)?;
     }
     fs::create_dir_all(&args.dir)?;
-    for (&seed, &family) in &failed {
-        writeln!(io::stdout(), "{}", fuzz::write_shrunk(&args.draw(family, seed), seed, &args.dir)?)?;
+    for (&seed, &family) in failed.iter().filter(|_| args.leave_out.is_empty()) {
+        writeln!(io::stdout(), "{}", fuzz::write_reduced(&args.draw(family, seed), seed, &args.dir)?)?;
     }
     let hours = trials.iter().map(|trial| trial.simulated_s).sum::<f64>() / 3_600.0;
     let long = trials.iter().filter(|trial| trial.is_long).count();

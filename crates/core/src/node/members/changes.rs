@@ -4,8 +4,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::effect::{Event, GoneReason, InputError, Outbox, Warning};
-use crate::membership::roster::RosterEntry;
+use crate::effect::{Event, Fatal, GoneReason, InputError, Outbox, Warning};
+use crate::membership::roster::{MEMBERS_MAX, RosterEntry};
 use crate::membership::{Generation, MemberState, NodeId, Peer};
 use crate::node::Node;
 use crate::records::{MemberRecord, Owner};
@@ -88,8 +88,12 @@ impl Node {
         if known.is_some_and(|entry| entry.peer.rank() == peer.rank() && entry.state.is_present()) {
             return;
         }
-        if known.is_none() && !self.roster.has_room() {
+        if known.is_none() && !self.make_room(now, out) {
             self.counters.members_limited += 1;
+            if self.joined_at().is_none() {
+                // The others have as many present members without this one, so they refuse it in turn.
+                self.stop_with(Fatal::ClusterFull { limit: MEMBERS_MAX }, out);
+            }
             return;
         }
         self.make_present(now, peer, out);
@@ -180,9 +184,8 @@ impl Node {
     /// Makes a member present, with the given generation.
     pub(super) fn make_present(&mut self, now: Time, peer: Peer, out: &mut Outbox) {
         if peer.addr == self.config.addr {
-            // This member listens at that address, so no other can live there. Only the given generation is refused:
-            // the report may be false, and the next generation may have an address of its own.
-            self.roster.add_tombstone(peer.id, peer.generation, now);
+            // This member listens at that address, so no other can live there. That leaves no tombstone: the address
+            // may be a wrong one of both, and this member must agree with the others once it has moved.
             return;
         }
         let known = self.roster.get(peer.id).map(|entry| (*entry.peer, entry.state));

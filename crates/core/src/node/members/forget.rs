@@ -163,6 +163,16 @@ impl Node {
         }
     }
 
+    /// Forgets an absent member early if the list is full. Returns whether there is room. Members that are held for a
+    /// partition are present, so they stay.
+    pub(super) fn make_room(&mut self, now: Time, out: &mut Outbox) -> bool {
+        let first_absent = self.roster.absent().next().map(|(id, _)| id);
+        if let Some(id) = first_absent.filter(|_| !self.roster.has_room()) {
+            self.forget_member(now, id, out);
+        }
+        self.roster.has_room()
+    }
+
     /// Removes a member from the list, with its records.
     pub(in crate::node) fn forget_member(&mut self, now: Time, id: NodeId, out: &mut Outbox) {
         self.note_sender_absent(now, id);

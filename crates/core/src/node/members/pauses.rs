@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::detector::{MeasuredStall, STALL_MIN};
+use crate::detector::{MeasuredStall, STALL_MIN, SilentPart};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
 use crate::sorted_map::SortedMap;
@@ -15,8 +15,8 @@ use crate::wire::{Probe, StallFigureList};
 pub struct PauseAllowance {
     /// The stall figure that the member has measured; zero if this member was not told of one.
     pub measured: Duration,
-    /// How long a silence of its host is waited out: the longest of its figure, the setting `machine_pause`, and for a
-    /// new member the usual figure of the cluster.
+    /// How long this member waits out a silence of that one's host. For this member itself, it is what its observer
+    /// waits out on a steady link.
     pub allowed: Duration,
 }
 
@@ -31,13 +31,13 @@ impl Node {
     pub fn pause_allowance(&self, id: NodeId) -> Option<PauseAllowance> {
         let now = self.clock.now();
         let stalls = &self.detector.stalls;
-        let (measured, known_for) = if id == self.config.id {
-            (stalls.own.figure(), self.clock.uptime(now))
-        } else {
-            (stalls.of(id), now.since(self.roster.get(id)?.since))
-        };
-        let allowed = self.detector.pause_for_figure(stalls.expected(measured, known_for, &self.roster));
-        Some(PauseAllowance { measured, allowed })
+        if id == self.config.id {
+            let measured = stalls.own.figure();
+            let expected = stalls.expected(measured, self.clock.uptime(now), &self.roster);
+            return Some(PauseAllowance { measured, allowed: self.detector.pause_for_figure(expected) });
+        }
+        let allowed = self.detector.allowed_silence(now, self.roster.get(id)?, SilentPart::Host, &self.roster);
+        Some(PauseAllowance { measured: stalls.of(id), allowed })
     }
 
     /// The known stall figures that are not zero: those of this member and of its near successors on the ring.
@@ -85,6 +85,11 @@ impl Node {
     /// Lowers the figures of other members to those that they have now.
     pub fn limit_stall_figures(&mut self, true_figure: impl Fn(NodeId) -> Duration) {
         self.detector.stalls.limit_listed(true_figure);
+    }
+
+    /// Gives the detector a random past.
+    pub fn scramble_detector(&mut self) {
+        self.detector.scramble(self.clock.now(), &self.roster, &mut self.rng);
     }
 
     /// Counts a stall of this length as measured.

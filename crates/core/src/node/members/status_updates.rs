@@ -459,7 +459,6 @@ impl Node {
             }
             Finding::Silent | Finding::Refused | Finding::Lossy => {
                 self.counters.members_unreachable += u64::from(was_reachable);
-                self.detector.bring_round_forward(now, &mut self.rng);
                 self.own.notices.note_lost(id);
                 match update.finding {
                     // If the host has refused a quorum of members, no refutation is to be expected.
@@ -470,21 +469,9 @@ impl Node {
             }
             Finding::Clear => {
                 self.counters.members_recovered += 1;
-                if self.members.partition.since().is_some() || self.observes_silent_member() {
-                    // A partition may be over, so other unreachable members are likely to be back as well. Probe them
-                    // soon.
-                    self.detector.bring_round_forward(now, &mut self.rng);
-                }
                 self.reports.schedule_state(now, id, now);
             }
         }
-    }
-
-    /// Whether the next member on the ring, or one that this member has reported, is unreachable and may come back.
-    fn observes_silent_member(&self) -> bool {
-        let next = self.roster.successors().take(1).map(|(id, _)| id);
-        let mut observed = next.chain(self.detector.reported_unreachable()).filter_map(|id| self.roster.get(id));
-        observed.any(|entry| entry.status.finding == Finding::Silent)
     }
 
     /// Begins the final check of members that have been unreachable for long. This member checks those that follow it

@@ -38,7 +38,11 @@ impl Node {
 
     fn own_condition(&self) -> OwnCondition {
         let has_stalled = self.clock.now().since(self.detector.links().last_stall()) < PERIOD;
-        OwnCondition { has_waves: self.detector.has_waves(), has_stalled, is_overloaded: self.is_overloaded() }
+        OwnCondition {
+            has_slow_links: self.detector.has_slow_links(),
+            has_stalled,
+            is_overloaded: self.is_overloaded(),
+        }
     }
 
     fn run_swim_actions(&mut self, now: Time, actions: SwimActions, out: &mut Outbox) {

@@ -209,10 +209,6 @@ pub(in crate::node) struct KnownMembers<'a> {
 }
 
 impl PresentMembers for KnownMembers<'_> {
-    fn is_alone(&self) -> bool {
-        self.roster.present_len() == 0
-    }
-
     fn connected_len(&self) -> u32 {
         if self.is_cut_off { 1 } else { self.roster.reachable_len() as u32 + 1 }
     }

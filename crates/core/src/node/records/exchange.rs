@@ -29,6 +29,9 @@ const SYNCED_RUMORS_MAX: usize = 64;
 /// Limit on the owners that are asked at once for missing or disputed records.
 const REPAIRS_MAX: usize = 16;
 
+/// Limit on the owners in one request. An answer has room for about as many, so a longer list would be sent in vain.
+const WANTS_MAX: usize = 256;
+
 /// How often a random member is drawn again because it is a suspect.
 const SUSPECT_REDRAWS: usize = 8;
 
@@ -150,7 +153,7 @@ impl Node {
         let above: Vec<_> = want.iter().copied().filter(|want| want.id == with.id && !want.whole).collect();
         let ask = FrameRequest::Trade {
             asker: self.peer(),
-            want: want.clone(),
+            want: first_wants(&want).to_vec(),
             give: self.responder().deltas(&above, PAGE_BYTES_MAX),
             members: Vec::new(),
         };
@@ -159,7 +162,12 @@ impl Node {
 
     /// A request that only asks for records.
     pub(in crate::node) fn ask_for(&self, want: &[DeltaRequest]) -> FrameRequest {
-        FrameRequest::Trade { asker: self.peer(), want: want.to_vec(), give: Vec::new(), members: Vec::new() }
+        FrameRequest::Trade {
+            asker: self.peer(),
+            want: first_wants(want).to_vec(),
+            give: Vec::new(),
+            members: Vec::new(),
+        }
     }
 
     /// Requests the content of a large record, unless that is under way already.
@@ -449,8 +457,13 @@ impl Node {
             self.end_anti_entropy(now, brought);
             return;
         }
-        let want = found.want.clone();
-        let ask = FrameRequest::Trade { asker: self.peer(), want: found.want, give: found.give, members: listing };
+        let want = found.want;
+        let ask = FrameRequest::Trade {
+            asker: self.peer(),
+            want: first_wants(&want).to_vec(),
+            give: found.give,
+            members: listing,
+        };
         if !self.send_request(with, &ask, OpenRequest::Exchange { with, want, rounds: 0, brought }, out) {
             self.end_anti_entropy(now, false);
         }
@@ -573,13 +586,18 @@ pub(super) fn next_round(rounds: u16, brought: bool) -> Option<u16> {
     if brought { Some(0) } else { (rounds < ROUNDS_MAX).then(|| rounds + 1) }
 }
 
-/// Returns the requests for what did not fit into the answer to `asked`: the rest of each delta that was cut off, and
-/// the owners behind the last delta of a full page.
-pub(super) fn remaining_wants(asked: &[DeltaRequest], deltas: &[Delta]) -> Vec<DeltaRequest> {
-    let Some(last) = deltas.last() else { return Vec::new() };
-    let is_full = last.more || deltas.iter().map(delta_bytes).sum::<usize>() >= PAGE_BYTES_MAX;
-    let answered = if is_full { asked.iter().rposition(|want| want.id == last.owner.id) } else { None };
-    let unanswered = answered.map_or(&[][..], |at| &asked[at + 1..]);
+/// The part of `want` that one request names.
+fn first_wants(want: &[DeltaRequest]) -> &[DeltaRequest] {
+    &want[..want.len().min(WANTS_MAX)]
+}
+
+/// Returns what is left of `want` after an answer: the rest of each delta that was cut off, the owners behind the last
+/// delta of a full page, and those that the request has not named.
+pub(in crate::node) fn remaining_wants(want: &[DeltaRequest], deltas: &[Delta]) -> Vec<DeltaRequest> {
+    let asked = first_wants(want);
+    let is_full = |last: &&Delta| last.more || deltas.iter().map(delta_bytes).sum::<usize>() >= PAGE_BYTES_MAX;
+    let last = deltas.last().filter(is_full).and_then(|last| asked.iter().rposition(|want| want.id == last.owner.id));
+    let unanswered = &want[last.map_or(asked.len(), |at| at + 1)..];
     deltas
         .iter()
         .filter(|delta| delta.more)

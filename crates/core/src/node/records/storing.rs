@@ -125,8 +125,7 @@ impl Node {
             return StoreResult::NotStored;
         }
         let Some(said) = self.decode_member_record(&record) else { return StoreResult::NotStored };
-        let has_room = self.roster.get(record.owner.id).is_some() || self.roster.has_room();
-        if said.generation.epoch() != record.owner.epoch || !has_room {
+        if said.generation.epoch() != record.owner.epoch {
             self.counters.records_limited += 1;
             return StoreResult::NotStored;
         }
