@@ -32,26 +32,26 @@ counters! {
         /// Refusals sent.
         refusals_sent => Counter,
         /// Refusals not sent, because of the rate limit.
-        refusals_limited => Limit("refusals"),
+        refusals_limited => Limit("refusals", Harmless),
         /// Warnings not reported, because the same one about the same sender was reported less than a minute ago, or
         /// because there were too many senders.
-        warnings_limited => Limit("warnings"),
+        warnings_limited => Limit("warnings", Harmless),
         /// Hellos sent.
         hellos_sent => Counter,
         /// Hellos received.
         hellos_received => Counter,
         /// Hellos not answered, because of the rate limit.
-        hellos_limited => Limit("hellos"),
+        hellos_limited => Limit("hellos", Harmless),
         /// Answers to this member's hellos.
         hellos_answered => Counter,
         /// Answers to a hello that was not sent, or too late.
         hello_answers_unexpected => Counter,
         /// Addresses to which this member sent no Hello, because it was asking too many others.
-        contacts_limited => Limit("contacts"),
+        contacts_limited => Limit("contacts", Harmless),
         /// Records of this member that changed.
         own_changes => Counter,
         /// Changes of this member's own records that were refused, because of the rate limit.
-        own_changes_limited => Limit("own_changes"),
+        own_changes_limited => Limit("own_changes", Harmless),
         /// Records received as rumors, new ones and known ones.
         rumors_received => Counter,
         /// Rumors received that were new here.
@@ -59,7 +59,7 @@ counters! {
         /// Records sent as rumors: one per record and datagram.
         rumors_sent => Counter,
         /// Rumors that this member passed on but will not repeat, because it remembers too many others.
-        rumors_limited => Limit("rumors"),
+        rumors_limited => Limit("rumors", Harmless),
         /// Records dropped, because they belong to an earlier start of their owner.
         records_of_old_epochs => Series(&RECORDS_DROPPED, "old_epoch"),
         /// Records dropped, because their owner has left or was forgotten.
@@ -67,31 +67,31 @@ counters! {
         /// Orphan records: their owner was not known yet.
         orphan_records => Counter,
         /// Orphan records dropped, because there were too many.
-        orphan_records_limited => Limit("orphan_records"),
+        orphan_records_limited => Limit("orphan_records", Harmless),
         /// Records dropped, because their owner or the cluster has too many.
-        records_limited => Limit("records"),
+        records_limited => Limit("records", Reported),
         /// Records dropped, because their owner changes them faster than the rate limit. Anti-entropy brings their
         /// latest versions later.
-        changes_limited => Limit("changes"),
+        changes_limited => Limit("changes", Harmless),
         /// Members not added to the member list, because it is full.
-        members_limited => Limit("members"),
+        members_limited => Limit("members", Reported),
         /// Leave messages of unknown members that were dropped, because this member keeps too many leave messages
         /// already.
-        leave_messages_limited => Limit("leave_messages"),
+        leave_messages_limited => Limit("leave_messages", Harmless),
         /// Tombstones deleted before they expired, because there were too many. Each marks a member that is gone for
         /// good.
-        tombstones_limited => Limit("tombstones"),
+        tombstones_limited => Limit("tombstones", Harmless),
         /// Large records fetched over a stream.
         bodies_fetched => Counter,
         /// Large records not fetched; anti-entropy brings them.
         bodies_failed => Counter,
         /// Large records not fetched immediately, because too many requests were open.
-        bodies_limited => Limit("bodies"),
+        bodies_limited => Limit("bodies", Harmless),
         /// Canary records of this member, which measure propagation.
         canaries_sent => Counter,
         /// Canaries of other members that were ignored, because too many members sent canaries, or one member sent them
         /// too fast.
-        canaries_limited => Limit("canaries"),
+        canaries_limited => Limit("canaries", Harmless),
         /// Anti-entropy exchanges, started because a difference or gap lasted.
         anti_entropy_exchanges => Counter,
         /// Anti-entropy exchanges that failed; they are tried again.
@@ -111,7 +111,7 @@ counters! {
         /// Times this member was wrongly declared dead and began a new generation.
         renewals => Counter,
         /// Times that others took this member to be gone, and it began no new generation because of the rate limit.
-        renewals_limited => Limit("renewals"),
+        renewals_limited => Limit("renewals", Harmless),
         /// Drain notices sent; receivers confirm them.
         notices_sent => Counter,
         /// Drain notices sent again, because no receipt came.
@@ -131,7 +131,7 @@ counters! {
         /// Times this member took a new id, because its own was in use elsewhere.
         new_ids => Counter,
         /// Times that this member did not take a new id at once, because of the rate limit.
-        new_ids_limited => Limit("new_ids"),
+        new_ids_limited => Limit("new_ids", Harmless),
         /// Members that this member marked as down.
         members_down => Series(&MEMBER_CHANGES, "down"),
         /// Members that became unreachable, as this member or another one published.
@@ -147,21 +147,21 @@ counters! {
         /// Status updates not believed: too few confirmations.
         status_updates_disputed => Counter,
         /// Status updates ignored, because too many were disputed at once.
-        disputes_limited => Limit("disputes"),
+        disputes_limited => Limit("disputes", Harmless),
         /// Times that status updates had to wait, because of the rate limit on failure traffic.
-        status_updates_limited => Limit("status_updates"),
+        status_updates_limited => Limit("status_updates", Harmless),
         /// Times that others suspected this member, wrongly.
         suspected => Counter,
         /// Suspicions against this member that it refuted.
         refutations => Counter,
         /// Requests of operators to forget a member that were refused, because too many members were being forgotten.
-        forgets_limited => Limit("forgets"),
+        forgets_limited => Limit("forgets", Harmless),
         /// Answers that the port of a member is closed (ICMP), or has another process.
         ports_closed => Counter,
         /// Connections to members that were closed or refused; each causes a probe at most.
         doubts => Counter,
         /// Signs that a member may be dead which caused no probe, because there were too many.
-        doubts_limited => Limit("doubts"),
+        doubts_limited => Limit("doubts", Harmless),
         /// Messages of SWIM received: probes, their answers and gossip.
         swim_messages_received => Counter,
         /// Messages of SWIM dropped, because they name a wrong sender or receiver.
@@ -187,12 +187,12 @@ counters! {
         /// Suspicions not raised: poor local health.
         suspicions_withheld => Counter,
         /// Suspicions not begun, because too many were open or the rate limit on failure traffic was used up.
-        suspicions_limited => Limit("suspicions"),
+        suspicions_limited => Limit("suspicions", Harmless),
         /// Requests of other members to probe a suspect.
         indirect_probes_received => Counter,
         /// Requests to probe a suspect that were not answered, because there were too many or this member was in poor
         /// health.
-        indirect_probes_limited => Limit("indirect_probes"),
+        indirect_probes_limited => Limit("indirect_probes", Harmless),
         /// Reports of other members on this member's suspects.
         indirect_probe_reports_received => Counter,
         /// Suspicions raised by this member that a quorum confirmed.
@@ -222,7 +222,7 @@ counters! {
         /// Messages that arrived again.
         messages_repeated => Counter,
         /// Messages that were not taken or not passed on, because there were too many.
-        messages_limited => Limit("messages"),
+        messages_limited => Limit("messages", Reported),
         /// Times that messages of a sender were given up, and subscribers were told.
         message_gaps => Counter,
         /// Queries that this member has asked.
@@ -230,13 +230,13 @@ counters! {
         /// Queries that this member was asked.
         queries_received => Counter,
         /// Queries that this member has refused, because there were too many.
-        queries_limited => Limit("queries"),
+        queries_limited => Limit("queries", Reported),
         /// Members that had not answered a query at its deadline.
         answers_timed_out => Counter,
         /// Datagrams sent for messages and queries.
         messaging_datagrams_sent => Counter,
         /// Datagrams for messages and queries that were dropped unread, because there were too many.
-        messaging_datagrams_limited => Limit("messaging_datagrams"),
+        messaging_datagrams_limited => Limit("messaging_datagrams", Harmless),
         /// Internal errors: each is a bug.
         bugs => Counter,
     }

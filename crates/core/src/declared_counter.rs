@@ -26,9 +26,18 @@ pub enum ShownAs {
     /// As the series of a family with this value of its label.
     Series(&'static LabeledFamily, &'static str),
     /// As the series of `tidings_limits_hit` for this limit.
-    Limit(&'static str),
+    Limit(&'static str, LimitConcern),
     /// Not by itself, because another metric has the same in more detail.
     Hidden,
+}
+
+/// Whether `tidings doctor` reports that a limit was reached.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LimitConcern {
+    /// It does: something that a user wanted was refused or lost.
+    Reported,
+    /// It does not: the work is only put off, or the one who asked is told.
+    Harmless,
 }
 
 /// A family of metrics that differ in one label.
@@ -112,7 +121,8 @@ macro_rules! counters {
             $vis fn declared(
                 &self,
             ) -> impl Iterator<Item = (&'static $crate::declared_counter::DeclaredCounter, u64)> + use<> {
-                use $crate::declared_counter::{DeclaredCounter, ShownAs::*};
+                #[allow(unused_imports, reason = "not every struct counts a limit")]
+                use $crate::declared_counter::{DeclaredCounter, LimitConcern::*, ShownAs::*};
                 const DECLARED: &[DeclaredCounter] = &[$(DeclaredCounter {
                     name: $crate::counters!(@name $field $($name)?),
                     metric: concat!("tidings_", $crate::counters!(@name $field $($name)?)),

@@ -76,9 +76,9 @@ counters! {
         /// DNS connections that are open.
         connections_open: "dns_connections_open" => Gauge,
         /// TCP connections closed at once, because too many were open.
-        connections_full: "dns_connections_refused" => Limit("dns_connections"),
+        connections_full: "dns_connections_refused" => Limit("dns_connections", Reported),
         /// TCP connections closed at once, because too many of the same network were open.
-        connections_crowded: "dns_connections_refused_network" => Limit("dns_connections_of_one_network"),
+        connections_crowded: "dns_connections_refused_network" => Limit("dns_connections_of_one_network", Reported),
         /// TCP connections closed because no query came in time, or the client did not read a response in time.
         connections_idle: "dns_connections_idle" => Series(&CONNECTIONS_CUT, "idle"),
         /// Idle TCP connections closed for new ones.
@@ -90,15 +90,15 @@ counters! {
         /// Names of services and members that DNS remembers.
         heard: "dns_names_remembered" => Gauge,
         /// Times that the DNS server forgot names, because it remembered too many.
-        forgotten: "dns_names_forgotten" => Limit("dns_names"),
+        forgotten: "dns_names_forgotten" => Limit("dns_names", Harmless),
         /// Queries that failed, because host names of instances form a loop or too long a chain.
-        aliases_cut: "dns_aliases_cut" => Limit("dns_aliases"),
+        aliases_cut: "dns_aliases_cut" => Limit("dns_aliases", Reported),
         /// Queries for host names of instances that a recursor answered.
         recursor_answered: "dns_recursor_answered" => Series(&RECURSOR_QUERIES, "answered"),
         /// Queries for host names of instances to which a recursor gave an error or no answer.
         recursor_failed: "dns_recursor_failed" => Series(&RECURSOR_QUERIES, "failed"),
         /// Queries that failed, because too many waited for a recursor.
-        recursions_full: "dns_recursions_refused" => Limit("dns_recursions"),
+        recursions_full: "dns_recursions_refused" => Limit("dns_recursions", Reported),
     }
 }
 

@@ -33,17 +33,17 @@ counters! {
         /// Request bodies that were too large or too slow.
         bodies_refused: "http_bodies_refused" => Hidden,
         /// Unfinished request bodies and gRPC messages that were dropped to make room for newer ones.
-        bodies_limited: "http_bodies_limited" => Limit("http_bodies"),
+        bodies_limited: "http_bodies_limited" => Limit("http_bodies", Reported),
         /// Requests for what tidings does not implement.
         unsupported: "http_unsupported" => Hidden,
         /// HTTP requests that are waiting for a change.
         polls_open: "http_polls_open" => Gauge,
         /// Blocking queries that were answered early, because their connection was needed for another client.
-        polls_ended_early: "http_polls_ended_early" => Limit("http_polls"),
+        polls_ended_early: "http_polls_ended_early" => Limit("http_polls", Harmless),
         /// Streams of events that are open.
         streams_open: "http_streams_open" => Gauge,
         /// Streams refused because too many were open.
-        streams_refused: "http_streams_refused" => Limit("http_streams"),
+        streams_refused: "http_streams_refused" => Limit("http_streams", Reported),
         /// Gateways of other regions that read the export.
         peers_open: "http_peers_open" => Gauge,
         /// gRPC calls of etcd, Nacos and xDS clients.
@@ -53,7 +53,7 @@ counters! {
         /// gRPC streams that are open.
         grpc_streams_open: "http_grpc_streams_open" => Gauge,
         /// gRPC streams, watches, leases and subscriptions that were refused at a limit.
-        grpc_limited: "http_grpc_limited" => Limit("grpc"),
+        grpc_limited: "http_grpc_limited" => Limit("grpc", Reported),
         /// xDS responses that clients rejected, and unknown types.
         xds_rejections: "http_xds_rejections" => Counter,
         /// Requests of ZooKeeper clients, pings included.
@@ -63,7 +63,7 @@ counters! {
         /// Watches of ZooKeeper clients.
         zookeeper_watches: "zookeeper_watches" => Gauge,
         /// Sessions, watches and unread events of ZooKeeper clients that met a limit.
-        zookeeper_limited: "zookeeper_limited" => Limit("zookeeper"),
+        zookeeper_limited: "zookeeper_limited" => Limit("zookeeper", Reported),
         /// Requests of Nacos clients for what tidings does not do, and malformed ones.
         nacos_refused: "nacos_refused" => Counter,
         /// Lists of instances that were pushed to Nacos clients.
@@ -71,13 +71,13 @@ counters! {
         /// Definitions of services that Dubbo has reported. They are accepted, and not stored.
         dubbo_definitions_dropped: "dubbo_definitions_dropped" => Counter,
         /// HTTP/2 responses that were refused, and streams that were ended, because the client does not read.
-        responses_limited: "http_responses_limited" => Limit("http_responses"),
+        responses_limited: "http_responses_limited" => Limit("http_responses", Reported),
         /// HTTP connections that clients opened.
         connections: "http_connections" => Counter,
         /// HTTP connections that are open.
         connections_open: "http_connections_open" => Gauge,
         /// Connections refused because all allowed ones were in use.
-        connections_refused: "http_connections_refused" => Limit("http_connections"),
+        connections_refused: "http_connections_refused" => Limit("http_connections", Reported),
         /// Idle HTTP connections that were closed to make room for others.
         connections_evicted: "http_connections_evicted" => Counter,
         /// HTTP connections that broke.

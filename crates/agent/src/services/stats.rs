@@ -29,7 +29,7 @@ tidings_core::counters! {
         /// Changes that could not be published at once.
         publish_retries: "agent_publish_retries" => Counter,
         /// Registrations and checks refused because a limit on their number was reached.
-        limited: "agent_limited" => Limit("registrations"),
+        limited: "agent_limited" => Limit("registrations", Reported),
         /// Times that registered services were saved.
         saves: "agent_saves" => Counter,
         /// Times that saving registered services failed.

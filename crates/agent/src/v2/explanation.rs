@@ -29,8 +29,8 @@ pub struct ExplanationJson {
     /// How long the member has stalled recently, by its own measurement, in milliseconds; 0 if the agent knows of none.
     #[serde(default)]
     pub stall_figure_ms: u64,
-    /// How long a silence of its machine is waited out, in milliseconds: the longest of its stall figure, the setting
-    /// `machine_pause`, and for a new member the usual figure of the cluster.
+    /// How long the agent waits out a silence of its machine, in milliseconds: the longest of its stall figure, the
+    /// setting `machine_pause`, the allowance for latency spikes, and for a new member the usual figure of the cluster.
     #[serde(default)]
     pub allowed_pause_ms: u64,
     #[serde(flatten)]

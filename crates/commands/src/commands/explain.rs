@@ -60,7 +60,7 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
         }
         let (figure, allowed) = (answer.stall_figure_ms, answer.allowed_pause_ms);
         if allowed > 0 {
-            let waited = format!("its machine may pause for {allowed} ms, and its process for process_pause");
+            let waited = format!("this agent waits out {allowed} ms of silence, or process_pause if the host answers");
             let stall = match figure {
                 0 => "no recent stall is known here".to_owned(),
                 _ => format!("its longest recent stall is {figure} ms"),

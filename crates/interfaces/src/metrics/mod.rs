@@ -124,7 +124,7 @@ mod tests {
                 ShownAs::Counter | ShownAs::Gauge => (counter.metric, counter.help, ""),
                 ShownAs::Converted(name, _) => (name, counter.help, ""),
                 ShownAs::Series(family, label) => (family.name, family.help, label),
-                ShownAs::Limit(limit) => ("tidings_limits_hit", counter.help, limit),
+                ShownAs::Limit(limit, _) => ("tidings_limits_hit", counter.help, limit),
                 ShownAs::Hidden => continue,
             };
             assert!(series.insert((name, label)), "{name} {label} twice");

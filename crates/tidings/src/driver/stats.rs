@@ -32,12 +32,12 @@ counters! {
         /// Datagrams to silent addresses that were not sent, because half of the send buffer was in use.
         sends_rationed: "driver_sends_rationed" => Counter,
         /// Outgoing requests that were refused because too many were open.
-        requests_refused: "driver_outbound_requests_refused" => Limit("driver_outbound_requests"),
+        requests_refused: "driver_outbound_requests_refused" => Limit("driver_outbound_requests", Reported),
         /// Incoming requests that were refused because too many were open.
-        inbound_refused: "driver_inbound_requests_refused" => Limit("driver_inbound_requests"),
+        inbound_refused: "driver_inbound_requests_refused" => Limit("driver_inbound_requests", Reported),
         /// Keyrings of other members that were refused because their revision is too far above that of this member's
         /// keyring.
-        keyrings_refused: "driver_keyrings_refused" => Limit("keyring_revisions"),
+        keyrings_refused: "driver_keyrings_refused" => Limit("keyring_revisions", Reported),
         /// Instances that the saved view had no room for.
         saved_view_left_out => Gauge,
         /// 1 while the data directory cannot be written.

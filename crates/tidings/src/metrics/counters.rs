@@ -25,7 +25,7 @@ impl CounterSeries {
             ShownAs::Gauge => (counter.metric, counter.help, None, Some(1.0)),
             ShownAs::Converted(name, factor) => (name, counter.help, None, Some(factor)),
             ShownAs::Series(family, value) => labeled(family, value),
-            ShownAs::Limit(limit) => labeled(&LIMITS_HIT, limit),
+            ShownAs::Limit(limit, _) => labeled(&LIMITS_HIT, limit),
             ShownAs::Hidden => return None,
         };
         let kind = if gauge_factor.is_some() { MetricKind::Gauge } else { MetricKind::Counter };

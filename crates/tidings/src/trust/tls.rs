@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use quinn::crypto::HmacKey;
 use quinn::crypto::rustls::{NoInitialCipherSuite, QuicClientConfig, QuicServerConfig};
@@ -31,6 +32,7 @@ use rustls::server::{
     WebPkiClientVerifier,
 };
 use rustls::sign::CertifiedKey;
+use rustls::time_provider::{DefaultTimeProvider, TimeProvider};
 use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
 use zeroize::Zeroizing;
 
@@ -55,9 +57,21 @@ pub struct PemFiles {
 /// The DNS name in the certificate of every member. The name means "a member of this cluster", not a certain member.
 pub const MEMBER_NAME: &str = "member.tidings.internal";
 
-/// Certificates are valid from the start of the first year to the start of the second. The range is so wide that a
-/// clock that is wrong by years does no harm. To make all certificates invalid, rotate the cluster key.
+/// Certificates of a cluster key are valid from the start of the first year to the start of the second. To make them
+/// invalid, rotate the key.
 const VALID_YEARS: (i32, i32) = (2020, 2120);
+
+/// The clock by which the certificates of a cluster key are checked. It stands still within [`VALID_YEARS`], so that a
+/// machine whose own clock is not set can join.
+#[derive(Debug)]
+struct KeyClock;
+
+impl TimeProvider for KeyClock {
+    fn current_time(&self) -> Option<UnixTime> {
+        const IN_2027: Duration = Duration::from_secs(1_800_000_000);
+        Some(UnixTime::since_unix_epoch(IN_2027))
+    }
+}
 
 /// Why certificates could not be made or used. The cause is the build or the operating system, never the key: any 32
 /// bytes work.
@@ -113,6 +127,25 @@ pub(super) struct HandshakeParts {
     pub(super) client_verifier: Arc<dyn ClientCertVerifier>,
 }
 
+impl HandshakeParts {
+    fn new(
+        roots: RootCertStore,
+        leaves: LeafCertificates,
+        provider: &Arc<CryptoProvider>,
+        cluster_tag: u32,
+    ) -> Result<Self, TlsError> {
+        let (roots, leaves) = (Arc::new(roots), Arc::new(leaves));
+        let chain = WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(provider)).build()?;
+        Ok(Self {
+            protocols: vec![alpn(cluster_tag)],
+            server_certificate: leaves.clone(),
+            client_certificate: leaves,
+            server_verifier: WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(provider)).build()?,
+            client_verifier: Arc::new(MemberVerifier { chain }),
+        })
+    }
+}
+
 impl ClusterTls {
     /// Makes a certificate for this start, in the cluster with this key and tag. Members with another key or tag cannot
     /// finish a handshake with it.
@@ -148,7 +181,8 @@ impl ClusterTls {
             });
         }
         let reset = reset_secret(in_use)?;
-        Self::assemble(roots, LeafCertificates(leaves), key_name(in_use), reset, provider, cluster_tag)
+        let parts = HandshakeParts::new(roots, LeafCertificates(leaves), &provider, cluster_tag)?;
+        Self::from_parts(parts, Arc::new(KeyClock), key_name(in_use), reset, provider)
     }
 
     /// Uses the certificates in these files. All members must have certificates for the DNS name [`MEMBER_NAME`].
@@ -182,8 +216,8 @@ impl ClusterTls {
         })?;
         let leaf =
             LeafCertificate { name: MEMBER_NAME.to_owned(), subjects: Vec::new(), certified: Arc::new(certified) };
-        let leaves = LeafCertificates(vec![leaf]);
-        let tls = Self::assemble(roots, leaves, MEMBER_NAME.to_owned(), reset, provider, cluster_tag)?;
+        let parts = HandshakeParts::new(roots, LeafCertificates(vec![leaf]), &provider, cluster_tag)?;
+        let tls = Self::from_parts(parts, Arc::new(DefaultTimeProvider), MEMBER_NAME.to_owned(), reset, provider)?;
         Ok(Self { end, ..tls })
     }
 
@@ -198,7 +232,7 @@ impl ClusterTls {
             None => (None, MEMBER_NAME.to_owned(), identity.files().reset_secret(), None),
         };
         let identity = IdentityTls::new(Arc::clone(identity), parts, cluster_tag);
-        let tls = Self::from_parts(identity.parts(), name, reset, Arc::new(provider()))?;
+        let tls = Self::from_parts(identity.parts(), Arc::new(DefaultTimeProvider), name, reset, Arc::new(provider()))?;
         Ok(Self { end, identity: Some(identity), ..tls })
     }
 
@@ -207,28 +241,9 @@ impl ClusterTls {
         self.identity.clone()
     }
 
-    fn assemble(
-        roots: RootCertStore,
-        leaves: LeafCertificates,
-        name: String,
-        reset: hkdf::Prk,
-        provider: Arc<CryptoProvider>,
-        cluster_tag: u32,
-    ) -> Result<Self, TlsError> {
-        let (roots, leaves) = (Arc::new(roots), Arc::new(leaves));
-        let chain = WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build()?;
-        let parts = HandshakeParts {
-            protocols: vec![alpn(cluster_tag)],
-            server_certificate: leaves.clone(),
-            client_certificate: leaves,
-            server_verifier: WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider)).build()?,
-            client_verifier: Arc::new(MemberVerifier { chain }),
-        };
-        Self::from_parts(parts, name, reset, provider)
-    }
-
     fn from_parts(
         parts: HandshakeParts,
+        clock: Arc<dyn TimeProvider>,
         name: String,
         reset: hkdf::Prk,
         provider: Arc<CryptoProvider>,
@@ -238,6 +253,7 @@ impl ClusterTls {
             .with_client_cert_verifier(Arc::clone(&parts.client_verifier))
             .with_cert_resolver(Arc::clone(&parts.server_certificate));
         server.alpn_protocols.clone_from(&parts.protocols);
+        server.time_provider = Arc::clone(&clock);
         // Sessions are never resumed, because connections stay open for a while. So tickets would only cost memory and
         // packets.
         server.send_tls13_tickets = 0;
@@ -250,6 +266,7 @@ impl ClusterTls {
             .with_client_cert_resolver(Arc::clone(&parts.client_certificate));
         client.alpn_protocols.clone_from(&parts.protocols);
         client.resumption = Resumption::disabled();
+        client.time_provider = clock;
 
         Ok(Self {
             server: Arc::new(server.try_into()?),

@@ -4,7 +4,12 @@ use jiff::Timestamp;
 
 use super::{DoctorReport, Grade};
 use crate::commands::show::age;
+use tidings::internal::MemberStats;
+use tidings_agent_runtime::dns::DnsStats;
+use tidings_agent_runtime::http::counters::HttpStats;
+use tidings_agent_runtime::services::LocalServiceStats;
 use tidings_agent_runtime::v2::StatsJson;
+use tidings_core::declared_counter::{LimitConcern, ShownAs};
 
 /// Smallest share of answered probes, in thousandths, that is not reported.
 const ANSWERED_PERMILLE_MIN: u64 = 950;
@@ -48,6 +53,16 @@ const STREAMS_FAILED_CAUSES: &str = "streams have failed: a cut link between two
 
 /// The only gauge among the metrics that are judged by their growth.
 const LEFT_OUT: &str = "saved_view_left_out";
+
+/// The counters of the limits that are declared as reported, and those of full queues and files.
+fn reported_limits() -> Vec<&'static str> {
+    let member = MemberStats::default();
+    let of_servers = HttpStats::default().declared().chain(DnsStats::default().declared());
+    let all = member.declared().chain(LocalServiceStats::default().declared()).chain(of_servers);
+    let limits = all.filter(|(counter, _)| matches!(counter.shown, ShownAs::Limit(_, LimitConcern::Reported)));
+    let others = ["socket_drops_quic_queue_full", "socket_drops_gossip_send_full", LEFT_OUT];
+    limits.map(|(counter, _)| counter.name).chain(others).collect()
+}
 
 fn value(stats: &StatsJson, name: &str) -> u64 {
     stats.stats.get(name).or_else(|| stats.http.get(name)).copied().unwrap_or_default()
@@ -100,21 +115,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         cut_link.unwrap_or(STREAMS_FAILED_CAUSES)
     };
     judge("quic", &STREAMS_FAILED, cause);
-    // The counters `stream_inbound_...refused` are not listed: a member that answers many joins at once refuses some,
-    // and the others ask again. A member that could not join reports that itself.
-    judge(
-        "limits",
-        &[
-            "driver_outbound_requests_refused",
-            "driver_inbound_requests_refused",
-            "socket_drops_quic_queue_full",
-            "socket_drops_gossip_send_full",
-            LEFT_OUT,
-            "http_grpc_limited",
-            "zookeeper_limited",
-        ],
-        "a limit was reached: docs/reference/limits.md lists them",
-    );
+    judge("limits", &reported_limits(), "a limit was reached: docs/reference/limits.md lists them");
     judge("stalls", &["driver_stalls"], "the process stalled: is its machine overloaded, or was it paused?");
     let refused = listed(&["zookeeper_refused", "nacos_refused"]);
     if !refused.is_empty() {

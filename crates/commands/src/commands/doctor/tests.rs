@@ -142,6 +142,14 @@ fn no_key_is_wrong_only_where_others_can_reach_the_port() {
 }
 
 #[test]
+fn a_full_table_of_members_is_reported_and_a_limit_that_only_delays_is_not() {
+    let limits =
+        |stats| found(|report| about_stats(report, &counters(stats))).into_iter().filter(|(grade, _)| grade != "ok");
+    let full: Vec<_> = limits(json!({ "members_limited": 104, "hellos_limited": 7 })).collect();
+    assert_eq!(full, [("warn".to_owned(), "members_limited=104 since the start".to_owned())]);
+}
+
+#[test]
 fn refusals_and_limits_of_other_registries_clients_are_reported() {
     let stats = counters(json!({ "nacos_refused": 2, "zookeeper_limited": 1 }));
     let findings = found(|report| about_stats(report, &stats));

@@ -24,7 +24,7 @@ counters! {
         /// Handshakes that this member began and that failed.
         handshakes_failed: "stream_handshakes_failed" => Series(&STREAM_HANDSHAKES_FAILED, "out"),
         /// Incoming connections that were refused because of a limit.
-        inbound_refused: "stream_inbound_refused" => Limit("stream_connections"),
+        inbound_refused: "stream_inbound_refused" => Limit("stream_connections", Harmless),
         /// Incoming handshakes that failed: from outsiders or other clusters, over broken links, or given up for newer
         /// ones.
         inbound_failed: "stream_inbound_failed" => Series(&STREAM_HANDSHAKES_FAILED, "in"),
@@ -34,7 +34,7 @@ counters! {
         requests: "stream_inbound_requests" => Counter,
         /// Incoming requests that got no response: refused because of a limit or by the program, cancelled, or too
         /// slow.
-        requests_refused: "stream_inbound_requests_refused" => Limit("stream_inbound_requests"),
+        requests_refused: "stream_inbound_requests_refused" => Limit("stream_inbound_requests", Harmless),
     }
 }
 

@@ -32,7 +32,7 @@ counters! {
         /// Refusals for a wrong key sent.
         refusals_sent: "seal_refusals_sent" => Counter,
         /// Refusals that this member did not send because of their rate limit.
-        refusals_limited: "seal_refusals_limited" => Limit("seal_refusals"),
+        refusals_limited: "seal_refusals_limited" => Limit("seal_refusals", Harmless),
         /// Senders whose keys and windows are remembered.
         sessions: "seal_sessions" => Gauge,
         /// Other starts whose newest counter is remembered.
