@@ -316,12 +316,13 @@ impl Node {
         if before == addr {
             return Ok(());
         }
-        // Another member that is listed at the new address has moved away, or is listed wrongly.
-        for id in self.roster.at(addr).collect::<Vec<_>>() {
-            self.remove_replaced(now, id, out);
-        }
+        // Another member that is listed at the new address has moved away, or is listed wrongly. It may return at
+        // once, so the versions of its records are kept.
         self.config.addr = addr;
         self.contacts.replace_own_addr(before, addr);
+        for peer in self.roster.at(addr).filter_map(|id| self.present(id)).collect::<Vec<_>>() {
+            self.mark_down(now, peer, out);
+        }
         self.counters.address_changes += 1;
         if self.own.peer.move_to(addr) {
             self.publish_self(now, false, out);
