@@ -72,6 +72,7 @@ pub mod key_file {
 pub mod machine {
     pub use crate::host::guests::guest_addresses;
     pub use crate::host::interfaces::ips;
+    pub use crate::host::interfaces::is_foreign;
     pub use crate::host::ipv6_only::ipv6_only_listeners;
     pub use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, parse_bool, variable};
     pub use crate::host::socket_owner::{names_owners, owner_of_connection};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::time::Duration;
 
+use tidings::internal::machine::is_foreign;
 use tidings_core::collect::CollectTree as _;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
@@ -30,7 +31,8 @@ impl LocalAddress {
     pub async fn resolve(address: &str) -> Option<Self> {
         let all = timeout(ANSWER_WITHIN, lookup_host(address)).await.ok()?.ok()?;
         let all = all.map(|addr| SocketAddr::new(addr.ip().to_canonical(), addr.port()));
-        let local: Vec<_> = all.filter(|addr| addr.port() != 0 && UdpSocket::bind((addr.ip(), 0)).is_ok()).collect();
+        let is_local = |addr: &SocketAddr| addr.ip().is_unspecified() || !is_foreign(addr.ip());
+        let local: Vec<_> = all.filter(|addr| addr.port() != 0).filter(is_local).collect();
         (!local.is_empty()).then_some(Self(local))
     }
 

@@ -57,7 +57,7 @@ pub struct InstanceJson {
 }
 
 impl InstanceJson {
-    /// Whether the instance gets no calls only because it is on the loopback address of another machine.
+    /// Whether the instance gets no calls only because it is on the loopback address or a bridge of another machine.
     pub fn is_on_remote_loopback(&self) -> bool {
         self.unhealthy_reason.as_deref() == Some(crate::verdicts::calls::LOOPBACK)
     }

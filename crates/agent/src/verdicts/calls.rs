@@ -9,7 +9,8 @@ use tidings_core::view::{Service, ServiceInstance, UnhealthyReason, ViewReader};
 /// The `unhealthy_reason` of an instance that is healthy on its own machine.
 pub const LOOPBACK: &str = "loopback";
 /// What is wrong with such an instance, and the remedy.
-pub const ON_REMOTE_LOOPBACK: &str = "on the loopback address of another machine, and gets calls only from there";
+pub const ON_REMOTE_LOOPBACK: &str =
+    "on the loopback address of another machine or behind its bridge, and gets calls only from there";
 pub const LEAVE_LOOPBACK: &str = "let the program listen on 0.0.0.0, and register that address";
 
 /// How many instances of a service get calls.

@@ -328,6 +328,9 @@ impl<'a> ConsulImport<'a> {
         if *self.address == Advertise::Auto {
             return Ok(tidings::Host::WILDCARD.to_string());
         }
+        if let Some((name, _)) = self.address.name() {
+            return Ok(name);
+        }
         let address = self.address.resolve(([0, 0, 0, 0], 0).into()).map_err(|error| {
             CliFailure::new(Exit::Usage, format!("{place} has no address: set it with --address: {error}"))
         })?;

@@ -118,7 +118,13 @@ pub(crate) struct MemberSettings {
 /// # Errors
 /// The file or a value is invalid, or a value is missing.
 pub(crate) fn load(flags: &ArgMatches) -> Result<(Cli, MemberSettings), CliFailure> {
-    typed(&mut merge(flags)?.0, Cli::command())
+    let (mut merged, file) = merge(flags)?;
+    let is_bind_stated = merged.sources("bind").iter().any(|source| !source.is_from_file);
+    let (mut cli, member) = typed(&mut merged, Cli::command())?;
+    if let Some(node) = cli.command.node_args() {
+        node.takes_program_port = file.is_some_and(|file| file.takes_program_port) && !is_bind_stated;
+    }
+    Ok((cli, member))
 }
 
 /// Like [`load`], for a node that is running.

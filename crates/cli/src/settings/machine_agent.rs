@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Arg;
-use tidings::internal::IdentityFiles;
 use tidings::internal::machine::DEFAULT_GOSSIP;
-use tidings_core::grammar::parse_socket_addr;
+use tidings::internal::{Advertise, IdentityFiles};
 
 use super::data_dir_user::is_of_agent;
 use super::merge::MergedArguments;
@@ -114,7 +113,7 @@ fn at_free_port(run: &MergedArguments, path: PathBuf, joins_agent: bool) -> Opti
         let next = "so that other members find this one, use --bind and --join";
         print_to_stderr(&format!("warning: {DEFAULT_GOSSIP} is left to the agent of {path:?}; {next}\n"));
     }
-    Some(ConfigFile { path, values: values.into_iter().collect(), services: Vec::new() })
+    Some(ConfigFile { path, values: values.into_iter().collect(), services: Vec::new(), takes_program_port: false })
 }
 
 /// Members listen on TCP too. Binding the port as a test would make two programs that start together see each other.
@@ -196,6 +195,7 @@ fn beside(run: &MergedArguments, file: ConfigFile, agent: SocketAddr) -> Result<
     file.values.retain(|id, _| is_kept(id));
     let line = file.values.get("bind").map_or(1, |(_, line)| *line);
     file.values.insert("bind".to_owned(), (vec![SocketAddr::new(agent.ip(), 0).to_string()], line));
+    file.takes_program_port = true;
     let seed = match agent.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => DEFAULT_GOSSIP.ip(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
@@ -207,8 +207,10 @@ fn beside(run: &MergedArguments, file: ConfigFile, agent: SocketAddr) -> Result<
     }
     // An advertised port leads to the agent.
     for advertised in file.values.get_mut("advertise").into_iter().flat_map(|(values, _)| values) {
-        if let Ok(address) = parse_socket_addr(advertised, None) {
-            *advertised = address.ip().to_string();
+        match advertised.parse() {
+            Ok(Advertise::Addr(address)) => *advertised = address.ip().to_string(),
+            Ok(Advertise::Name(name, _)) => *advertised = name,
+            _ => {}
         }
     }
     Ok(file)

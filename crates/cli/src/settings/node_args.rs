@@ -112,12 +112,16 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = GOSSIP, value_parser = parse_bind)]
     pub(crate) bind: SocketAddr,
 
-    /// The address at which other members reach this one: auto, ADDR, ADDR:PORT, iface:NAME, cidr:NET or env:VAR
+    /// Whether this is a program beside an agent, and has stated no address to listen on.
+    #[arg(skip)]
+    pub(super) takes_program_port: bool,
+
+    /// The address at which other members reach this one: auto, HOST, HOST:PORT, iface:NAME, cidr:NET or env:VAR
     ///
-    /// auto is the address of --bind. If --bind is 0.0.0.0 or ::, auto is an address of this machine, which is
-    /// provisional until a member on another machine has reached it.
-    /// The port of ADDR can differ from that of --bind, for a port mapping.
-    /// With auto, iface and cidr, the node checks every three seconds whether the address has changed.
+    /// auto is the address of --bind. If --bind is 0.0.0.0 or ::, auto is the source address of this machine's route
+    /// to a member on another machine.
+    /// HOST is an address or a name. Its port can differ from that of --bind, for a port mapping.
+    /// The node follows a name, and with auto, iface and cidr the addresses of its machine.
     #[arg(long, env = "TIDINGS_ADVERTISE", value_name = "ADDR", default_value = "auto")]
     pub(super) advertise: Advertise,
 
@@ -346,7 +350,7 @@ impl NodeArgs {
             identity_operators: self.identity.identity_operators.clone(),
             allow_default_policy: self.identity.allow_default_policy,
         };
-        let builder = options.apply(Registry::builder(&self.cluster, &self.name));
+        let builder = options.apply(Registry::builder(&self.cluster, &self.name)).program_port(self.takes_program_port);
         let estimate = builder.estimate().map_err(wrong)?;
         Ok((builder, estimate))
     }

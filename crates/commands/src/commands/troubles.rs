@@ -1,6 +1,9 @@
 //! The troubles of a member beside its state, which `doctor` and `explain` share.
 
+use std::net::IpAddr;
+
 use tidings_core::grammar::size_in_words;
+use tidings_core::membership::MemberState;
 
 use tidings_agent_runtime::v2::MemberJson;
 
@@ -26,6 +29,30 @@ pub(super) fn address_trouble(member: &MemberJson) -> Option<TroubleInWords> {
         addr.port()
     );
     Some(TroubleInWords { found, next })
+}
+
+/// `None` unless the agent `own` does not reach a member that has not ended, and whose address is of another kind.
+pub(super) fn network_trouble(own: &MemberJson, member: &MemberJson) -> Option<TroubleInWords> {
+    let [ours, theirs] = [own, member].map(|one| kind_of_network(one.addr.ip()));
+    let is_unreached = matches!(member.state, MemberState::Suspect | MemberState::Unreachable) && !member.ended;
+    (is_unreached && ours != theirs).then(|| TroubleInWords {
+        found: format!(
+            "{} at {} ({ours}) does not reach {} at {} ({theirs})",
+            own.member, own.addr, member.member, member.addr
+        ),
+        next: "a member has only one address, so all must share a network: if no route connects these two, give each \
+               an --advertise in such a network"
+            .to_owned(),
+    })
+}
+
+const fn kind_of_network(ip: IpAddr) -> &'static str {
+    match ip.to_canonical() {
+        ip if ip.is_loopback() => "loopback",
+        IpAddr::V4(ip) if ip.is_private() => "private IPv4",
+        IpAddr::V4(_) => "public IPv4",
+        IpAddr::V6(_) => "IPv6",
+    }
 }
 
 /// `None` unless the records of the member are far larger than usual.

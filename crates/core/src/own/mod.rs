@@ -41,7 +41,7 @@ use crate::membership::{NodeId, Peer};
 use crate::records::{Instance, Key};
 use crate::sorted_map::SortedMap;
 use crate::time::{ClockReading, Time};
-use crate::view::ViewReader;
+use crate::view::{OwnBridges, ViewReader};
 
 /// The most ids without an instance for which an operator's changes are kept.
 const UNUSED_CHANGES_MAX: usize = 1_024;
@@ -242,6 +242,13 @@ impl OwnInstances {
         self.member.id = me.id;
         if std::mem::replace(&mut self.member.address, me.addr.ip()) != me.addr.ip() {
             self.follow_machine_orders();
+            self.touch_all();
+        }
+    }
+
+    /// Follows the bridges of the member's machine. The record of an instance behind one names that machine.
+    pub fn set_bridges(&mut self, bridges: OwnBridges) {
+        if std::mem::replace(&mut self.member.bridges, bridges) != self.member.bridges {
             self.touch_all();
         }
     }

@@ -10,7 +10,7 @@ use crate::membership::{NodeId, Peer};
 use crate::records::shared::WeightOverride;
 use crate::records::shared::metadata::{LEASE_PENDING, WEIGHT_SET};
 use crate::records::{Instance, InstanceStatus};
-use crate::view::ViewReader;
+use crate::view::{OwnBridges, ViewReader};
 use crate::wire::encode_instance;
 
 /// What a watchdog has found out about the program's runtime.
@@ -30,6 +30,7 @@ pub enum RuntimeProgress {
 pub(super) struct MemberCondition {
     pub(super) id: NodeId,
     pub(super) address: IpAddr,
+    pub(super) bridges: OwnBridges,
     pub(super) view: ViewReader,
     pub(super) maintenance: Option<Maintenance>,
     /// The maintenance that the agent of this machine has begun.
@@ -42,7 +43,16 @@ impl MemberCondition {
     pub(super) fn new(me: &Peer, view: ViewReader) -> Self {
         let health = InstanceHealth::default();
         let runtime = RuntimeProgress::Running;
-        Self { id: me.id, address: me.addr.ip(), view, maintenance: None, of_machine: None, health, runtime }
+        Self {
+            id: me.id,
+            address: me.addr.ip(),
+            bridges: OwnBridges::default(),
+            view,
+            maintenance: None,
+            of_machine: None,
+            health,
+            runtime,
+        }
     }
 }
 
@@ -67,6 +77,10 @@ pub(super) fn published(own: &OwnInstance, member: &MemberCondition) -> Arc<Inst
         replace_if_it_fits(&mut record, noted);
     }
     if !own.health.is_stand_in {
+        if member.bridges.contain(&record) {
+            let noted = record.clone().with_meta(Instance::MACHINE, member.address.to_string());
+            replace_if_it_fits(&mut record, noted);
+        }
         mark_stall(&mut record, member);
     }
     // The agent could not know whether its reason fits into this record.

@@ -20,6 +20,17 @@ pub enum Host {
     Name(Arc<str>),
 }
 
+/// The further names that distributions of Linux give to loopback in `/etc/hosts`.
+const LOOPBACK_NAMES: [&str; 7] = [
+    "localhost.localdomain",
+    "localhost4",
+    "localhost4.localdomain4",
+    "localhost6",
+    "localhost6.localdomain6",
+    "ip6-localhost",
+    "ip6-loopback",
+];
+
 impl Host {
     /// The host of an instance that listens on all addresses of its machine.
     pub const WILDCARD: Self = Self::Ip(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
@@ -33,12 +44,16 @@ impl Host {
         ip.is_some_and(|ip| ip.to_canonical().is_unspecified())
     }
 
-    /// Whether this is `localhost` or a loopback address, and so means another machine on each machine.
+    /// Whether this is a loopback address or one of its names, and so means another machine on each machine.
     pub fn is_loopback(&self) -> bool {
         match self {
             Self::Ip(ip) => ip.to_canonical().is_loopback(),
             Self::Name(name) => {
-                name.trim_end_matches('.').eq_ignore_ascii_case("localhost")
+                let bare = name.trim_end_matches('.');
+                // RFC 6761, section 6.3 reserves all names below `localhost`.
+                let last_label = bare.rsplit('.').next().unwrap_or(bare);
+                last_label.eq_ignore_ascii_case("localhost")
+                    || LOOPBACK_NAMES.iter().any(|known| bare.eq_ignore_ascii_case(known))
                     || name.parse().is_ok_and(|ip| Self::Ip(ip).is_loopback())
             }
         }

@@ -118,7 +118,8 @@ impl Instance {
     pub const LEASE_EXPIRED: &'static str = "tidings-lease-expired";
 
     /// A metadata key with the address of the machine of an instance on loopback, if that is not the machine of its
-    /// member. The value is empty if the machine is not known.
+    /// member. The value is empty if the machine is not known. An instance behind a bridge of its owner's machine has
+    /// the key too.
     #[doc(hidden)]
     pub const MACHINE: &'static str = "tidings-machine";
 

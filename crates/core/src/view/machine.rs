@@ -1,6 +1,8 @@
 //! An instance on a loopback address gets calls only from its own machine. On any other, that address leads to another
 //! program, or to none.
 //!
+//! The same holds for an instance behind a bridge of its machine, for callers that have that subnet on a bridge too.
+//!
 //! A machine is known by the address that its members advertise. Members that advertise loopback are on one machine.
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -9,7 +11,7 @@ use std::sync::Arc;
 use super::lists::{ListEntry as _, Lists};
 use super::packed_entry::PackedEntry;
 use super::snapshot::Service;
-use crate::records::Instance;
+use crate::records::{Instance, PackedInstance};
 use crate::sorted_map::SortedSet;
 
 /// The machine of an agent's client.
@@ -31,9 +33,43 @@ impl CallerMachine {
     }
 }
 
+/// The subnets of the bridges that lead only to a machine's own containers and virtual machines. Each is an address and
+/// the length of its prefix.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct OwnBridges(Arc<[(IpAddr, u8)]>);
+
+impl FromIterator<(IpAddr, u8)> for OwnBridges {
+    fn from_iter<I: IntoIterator<Item = (IpAddr, u8)>>(subnets: I) -> Self {
+        Self(subnets.into_iter().collect())
+    }
+}
+
+impl OwnBridges {
+    /// Whether the instance has an address in one of the subnets.
+    pub(crate) fn contain(&self, instance: &Instance) -> bool {
+        let Some(addr) = instance.address.socket_addr() else { return false };
+        self.0.iter().any(|(network, bits)| is_within(addr.ip().to_canonical(), *network, *bits))
+    }
+}
+
+/// Whether an address lies in the network with this address and length of its prefix.
+pub fn is_within(ip: IpAddr, network: IpAddr, bits: u8) -> bool {
+    let (ip, network, width) = match (ip, network) {
+        (IpAddr::V4(ip), IpAddr::V4(network)) => (u128::from(u32::from(ip)), u128::from(u32::from(network)), 32),
+        (IpAddr::V6(ip), IpAddr::V6(network)) => (u128::from(ip), u128::from(network), 128),
+        _ => return false,
+    };
+    // For a prefix of 0 bits, `checked_shr` can refuse the shift, because it is as wide as the type. Every address
+    // matches such a prefix.
+    (ip ^ network).checked_shr(width - u32::from(bits)).unwrap_or(0) == 0
+}
+
 /// The addresses by which a view knows the machine of its member. Without any, all instances count as local.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct OwnMachine(Arc<[IpAddr]>);
+pub struct OwnMachine {
+    addresses: Arc<[IpAddr]>,
+    bridges: OwnBridges,
+}
 
 impl OwnMachine {
     /// The machine of a member that advertises this address. Loopback names no machine, so `all` must then list the
@@ -41,17 +77,33 @@ impl OwnMachine {
     pub fn new(advertised: IpAddr, all: impl FnOnce() -> Vec<IpAddr>) -> Self {
         let advertised = advertised.to_canonical();
         let others = if advertised.is_loopback() { all() } else { Vec::new() };
-        Self([advertised].into_iter().chain(others).collect())
+        Self { addresses: [advertised].into_iter().chain(others).collect(), bridges: OwnBridges::default() }
+    }
+
+    /// The same machine with these bridges.
+    #[must_use]
+    pub fn with_bridges(self, bridges: OwnBridges) -> Self {
+        Self { bridges, ..self }
     }
 
     /// Decides whether callers on this machine reach an instance.
     pub(super) fn judge(&self, one: &mut PackedEntry) {
-        let Some(advertised) = self.0.first().filter(|_| one.instance.is_on_loopback()) else { return };
-        let is_own = |machine: IpAddr| machine.is_loopback() || self.0.contains(&machine);
+        let Some(advertised) = self.addresses.first() else { return };
+        let is_own = |machine: IpAddr| machine.is_loopback() || self.addresses.contains(&machine);
+        if !one.instance.is_on_loopback() {
+            let is_behind_other = !self.bridges.0.is_empty() && stated_machine(one).is_some_and(|other| !is_own(other));
+            one.is_out_of_reach = is_behind_other && self.bridges.contain(&one.instance.unpack());
+            return;
+        }
         one.is_held_elsewhere = !is_own(one.member.peer.addr.ip().to_canonical());
         let machine = machine_of(one);
         one.is_out_of_reach = !(is_own(machine) || (machine == UNKNOWN && advertised.is_loopback()));
     }
+}
+
+/// Whether the machine of a view can decide about this instance.
+pub(super) fn depends_on_machine(instance: &PackedInstance) -> bool {
+    instance.is_on_loopback() || instance.may_contain(Instance::MACHINE)
 }
 
 /// The machine of an import, and that of an entry whose agent is gone.
@@ -117,7 +169,7 @@ impl Service {
         }
         let mut packed = Lists::default();
         for mut one in self.packed().cloned() {
-            one.is_out_of_reach = client_address(&one).is_some_and(|machine| Some(machine) != caller);
+            one.is_out_of_reach = client_address(&one).map_or(one.is_out_of_reach, |machine| Some(machine) != caller);
             one.set_kept(self.kept().is_some());
             packed.put(one);
         }
@@ -189,6 +241,30 @@ mod tests {
         assert_eq!(called(&view_at("127.0.0.1"), CallerMachine::Own), ["all", "first", "local"]);
         let web = view_at("10.0.0.2").reader().service("web").unwrap();
         assert!(web.unhealthy().iter().all(|one| one.unhealthy_reason() == Some(UnhealthyReason::Loopback)));
+    }
+
+    #[test]
+    fn an_instance_behind_a_bridge_is_skipped_only_where_another_bridge_has_its_subnet() {
+        let is_called = |advertised: &str, bridge: &str, mark: fn(Instance) -> Instance| {
+            let mut view = View::new();
+            view.set_own_machine(machine(advertised).with_bridges([(ip(bridge), 16)].into_iter().collect()));
+            view.apply(&member(1, "10.0.0.1", MemberState::Reachable));
+            view.apply(&up(1, "guest", "172.17.0.2:80", mark));
+            view.publish();
+            view.reader().service("web").unwrap().unhealthy().is_empty()
+        };
+        let behind_bridge = |one: Instance| one.with_meta(Instance::MACHINE, "10.0.0.1");
+        assert!(!is_called("10.0.0.2", "172.17.0.1", behind_bridge));
+        assert!(is_called("10.0.0.1", "172.17.0.1", behind_bridge), "on its own machine");
+        assert!(is_called("10.0.0.2", "172.18.0.1", behind_bridge), "on a routed bridge");
+        assert!(is_called("10.0.0.2", "172.17.0.1", |one| one), "its owner has no such bridge");
+    }
+
+    #[test]
+    fn the_usual_names_of_loopback_count_as_loopback() {
+        let is_loopback = |name: &str| crate::records::Host::Name(name.into()).is_loopback();
+        assert!(["LOCALHOST.", "localhost.localdomain", "ip6-localhost", "app.localhost"].into_iter().all(is_loopback));
+        assert!(!["localhost.example.com", "notlocalhost"].into_iter().any(is_loopback));
     }
 
     #[test]

@@ -30,7 +30,7 @@ mod writer;
 pub use directory::{ServiceSlot, SlotListener};
 pub use failover::FAILOVER_RETURN_AFTER;
 pub use lists::Instances;
-pub use machine::{CallerMachine, OwnMachine};
+pub use machine::{CallerMachine, OwnBridges, OwnMachine, is_within};
 pub use packed_entry::PackedEntry;
 pub use reader::{LookupError, Members, ViewControl, ViewReader};
 pub use selections::{CallCounters, CallTally, Chooser, RecentCalls, SelectionCounts};

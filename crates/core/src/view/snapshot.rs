@@ -52,7 +52,7 @@ impl ServiceInstance {
         is_healthy(self.is_present, self.instance.status.is_serving(), &self.member)
     }
 
-    /// Whether the instance is on the loopback address of another machine. It then gets no calls from this one.
+    /// Whether the instance is on the loopback address or a bridge of another machine, and so gets no calls from here.
     pub const fn is_out_of_reach(&self) -> bool {
         self.is_out_of_reach
     }
@@ -134,7 +134,7 @@ pub enum UnhealthyReason {
     Status(InstanceStatus),
     /// The member of the instance is not reachable.
     Member(MemberState),
-    /// The instance is healthy, but on the loopback address of another machine.
+    /// The instance is healthy, but on the loopback address or a bridge of another machine.
     Loopback,
 }
 

@@ -92,7 +92,7 @@ impl View {
         }
     }
 
-    /// Sets the machine of this view's member, which decides about the instances on loopback.
+    /// Sets the machine of this view's member, which decides about the instances on loopback or behind a bridge.
     pub fn set_own_machine(&mut self, machine: OwnMachine) {
         if self.owners.own_machine == machine {
             return;
@@ -100,7 +100,9 @@ impl View {
         self.regions.set_own_machine(&machine);
         self.owners.own_machine = machine;
         let all = self.by_owner.iter().flat_map(|(owner, owned)| owned.entries().map(|entry| (*owner, entry)));
-        for (owner, entry) in all.filter(|(_, entry)| entry.instance.is_on_loopback()).collect::<Vec<_>>() {
+        for (owner, entry) in
+            all.filter(|(_, entry)| super::machine::depends_on_machine(&entry.instance)).collect::<Vec<_>>()
+        {
             self.change(entry.instance.service()).put(owner, entry, false);
         }
     }

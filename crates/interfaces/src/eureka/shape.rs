@@ -113,7 +113,9 @@ impl<'a> EurekaInstance<'a> {
             dirty_ms: instance.registered_at,
             ..EurekaDetails::default()
         });
-        if Host::Name(details.host.as_str().into()).is_wildcard() {
+        // Clients call the host name, and `localhost` would lead those on other machines to their own.
+        let stated = Host::Name(details.host.as_str().into());
+        if stated.is_wildcard() || (stated.is_loopback() && !instance.address.host.is_loopback()) {
             details.host = instance.address.host.to_string();
         }
         Self {

@@ -53,7 +53,8 @@ impl AgentWrites {
     pub(super) fn note_machine(&self, instance: &mut Instance, cause: ReplicaCause, rights: &WriteRights) {
         let earlier = instance.meta.remove(Instance::MACHINE);
         let machine = match rights.client {
-            _ if !instance.address.host.is_loopback() => None,
+            // A stand-in repeats behind the bridge of which machine the instance is.
+            _ if !instance.address.host.is_loopback() => earlier.filter(|_| cause == ReplicaCause::StandIn),
             _ if cause == ReplicaCause::StandIn => {
                 earlier.or_else(|| (!self.own.address().is_loopback()).then(Arc::default))
             }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
+use super::bridge_watch::BridgeWatch;
 use super::event_publisher::EventPublisher;
 use super::held_receipts::HeldReceipts;
 use super::host_connects::HostConnects;
@@ -26,7 +27,7 @@ use crate::host::random::salt;
 use crate::identity::IdentityError;
 use crate::identity::renewal::Renewal;
 use crate::net::icmp::DatagramError;
-use crate::net::own_address::{DatagramArrival, OwnAddress};
+use crate::net::own_address::OwnAddress;
 use crate::net::seeds::ResolvedSeeds;
 use crate::net::send_rationing::SendRationing;
 use crate::net::sent_datagrams::SentDatagrams;
@@ -53,6 +54,7 @@ use tidings_core::records::MemberTags;
 use tidings_core::sorted_map::{SortedMap, SortedSet};
 use tidings_core::time::Time;
 use tidings_core::view::{StopReason, View};
+use tidings_core::wire::DatagramKind;
 use tidings_core::wire::{DatagramQuote, Story, StorySubject, is_about_keys};
 
 /// Limit on outgoing requests that are open at a time. More fail as refused.
@@ -105,6 +107,7 @@ pub(super) struct EffectRunner {
     keys: KeyExchange,
     identity: Option<IdentityKeeper>,
     seal: Seal,
+    bridges: BridgeWatch,
     own_address: Option<OwnAddress>,
     sent: SentDatagrams,
     receipts: HeldReceipts,
@@ -150,6 +153,7 @@ impl EffectRunner {
             streams,
             shared,
             seal,
+            bridges: BridgeWatch::default(),
             own_address,
             sent: SentDatagrams::default(),
             receipts: HeldReceipts::default(),
@@ -317,13 +321,15 @@ impl EffectRunner {
         let opened = self.seal.open(bytes, |id| self.node.nonce_of(id));
         match opened {
             Ok(Opened { bytes, is_other_key }) => {
-                let arrival = self.arrival_at_provisional_address(from, bytes);
-                if let Some(arrival) = arrival {
-                    self.update_address(|own, now| own.note_arrival(now, arrival));
+                let kind = self.kind_at_provisional_address(bytes);
+                if kind.is_some_and(|kind| kind != DatagramKind::Refusal) {
+                    self.update_address(|own, now| own.note_sender(now, from.ip()));
                 }
                 let result = self.handle_quoting(Input::Datagram { from, bytes }, quote);
-                if let (Some(own), Some(arrival), Ok(())) = (&mut self.own_address, arrival, result) {
-                    own.note_accepted(arrival);
+                if let (Some(DatagramKind::Gossip), Ok(())) = (kind, result)
+                    && let Some(at) = self.socket.asked_address()
+                {
+                    self.update_address(|own, _| own.note_gossip(from.ip(), at));
                 }
                 if is_other_key {
                     self.keys.exchange_if_due(from, now);
@@ -334,10 +340,9 @@ impl EffectRunner {
         }
     }
 
-    fn arrival_at_provisional_address(&self, from: SocketAddr, bytes: &[u8]) -> Option<DatagramArrival> {
+    fn kind_at_provisional_address(&self, bytes: &[u8]) -> Option<DatagramKind> {
         self.own_address.as_ref().filter(|own| own.is_provisional())?;
-        let kind = self.node.kind_of_datagram(bytes)?;
-        Some(DatagramArrival { kind, from: from.ip(), at: self.socket.asked_address()? })
+        self.node.kind_of_datagram(bytes)
     }
 
     /// Lets `update` choose the advertised address again, unless that is fixed, and tells the node of a new one.
@@ -347,8 +352,20 @@ impl EffectRunner {
         update(own, self.shared.clock.now());
         let addr = own.advertised();
         if addr != before {
-            tracing::warn!(target: NODE_LOG, "the advertised address is {addr} now; all members are told");
-            let _ = self.handle_input(Input::ChangeAddress(addr));
+            self.change_address(addr);
+        }
+    }
+
+    pub(super) fn change_address(&mut self, addr: SocketAddr) {
+        tracing::warn!(target: NODE_LOG, "the advertised address is {addr} now; all members are told");
+        let _ = self.handle_input(Input::ChangeAddress(addr));
+    }
+
+    pub(super) fn follow_bridges(&mut self) {
+        if let Some(bridges) = self.bridges.changed(self.shared.clock.now(), self.node.peer().addr.ip()) {
+            self.shared.writes.lock().writes.own().set_bridges(bridges.clone());
+            self.events.set_bridges(bridges);
+            self.publish_events();
         }
     }
 
@@ -654,7 +671,7 @@ impl EffectRunner {
         heard
     }
 
-    pub(super) fn seeds(&mut self, ResolvedSeeds { addrs, are_all }: ResolvedSeeds) {
+    pub(super) fn seeds(&mut self, ResolvedSeeds { addrs, are_all, .. }: ResolvedSeeds) {
         let _ = self.handle_input(Input::Seeds { addrs, are_all });
     }
 

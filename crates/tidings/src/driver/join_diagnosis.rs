@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::host::tcp::TcpStream;
@@ -14,8 +15,9 @@ use tokio::time::{sleep, timeout};
 use super::SharedDriverState;
 use super::seed_list::may_be_balancer;
 use crate::NODE_LOG;
-use crate::host::interfaces::is_foreign;
+use crate::host::interfaces::{is_foreign, source_towards};
 use crate::net::hello_probe::{HelloProbe, HelloSize};
+use crate::net::seeds::ResolvedSeeds;
 use crate::net::streams::{HandshakeRefusal, Streams};
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::rotate::Trust;
@@ -85,9 +87,10 @@ impl JoinDiagnosis {
         Some(Arc::new(Self { text, is_about_identity: found.is_some_and(|found| found.is_about_identity) }))
     }
 
-    fn of(obstacles: &[(SocketAddr, Obstacle)]) -> Option<Self> {
+    fn of(obstacles: &[(SocketAddr, Obstacle)], failed_lookups: &[String]) -> Option<Self> {
         let mut sentences: Vec<_> = obstacles.iter().map(|(seed, obstacle)| format!("{seed} {obstacle}")).collect();
         sentences.sort_shared();
+        sentences.extend(failed_lookups.iter().take(EXAMINED_MAX).cloned());
         let is_about_identity =
             obstacles.iter().any(|(_, one)| matches!(one, Obstacle::Handshake(why) if why.is_about_identity()));
         (!sentences.is_empty()).then(|| Self { text: sentences.join(". "), is_about_identity })
@@ -102,6 +105,13 @@ enum Obstacle {
          reach, such as --bind 0.0.0.0:7900 (TIDINGS_BIND, Builder::bind)"
     )]
     OwnLoopback(SocketAddr),
+    #[error(transparent)]
+    NoWay(MissingWay),
+    #[error(
+        "answers, but advertises {0}, which {1}. A member has only one address: give both an --advertise in a network \
+         that all members share"
+    )]
+    AdvertisesOutOfReach(SocketAddr, MissingWay),
     #[error("cannot accept this member's certificate, which expired at {0}; renew it and restart this member")]
     OwnCertificateExpired(CertificateEnd),
     #[error(transparent)]
@@ -145,18 +155,40 @@ enum Obstacle {
     AdvertisesLocalAddress(SocketAddr),
 }
 
+/// Why this member cannot send to an address.
+#[derive(Debug, thiserror::Error)]
+enum MissingWay {
+    #[error("has IPv6, but this member listens only on IPv4, at {0}; use --bind [::]:{port}", port = .0.port())]
+    Family(SocketAddr),
+    #[error("has no route from this machine; `ip route get {0}` shows that")]
+    Route(std::net::IpAddr),
+}
+
+impl MissingWay {
+    fn towards(to: SocketAddr, local: SocketAddr) -> Option<Self> {
+        let ip = to.ip().to_canonical();
+        if ip.is_ipv6() && local.is_ipv4() {
+            return Some(Self::Family(local));
+        }
+        (!crate::host::is_simulated() && source_towards(ip).is_none()).then_some(Self::Route(ip))
+    }
+}
+
 /// Examines the seeds for as long as the member is joining. Logs the result whenever it changes, and stores it for the
 /// error of the start.
 pub(super) async fn diagnose_while_joining(
     shared: Arc<SharedDriverState>,
     trust: Trust,
     streams: Arc<Streams>,
-    seeds: watch::Receiver<Vec<SocketAddr>>,
+    seeds: watch::Receiver<ResolvedSeeds>,
 ) {
     let is_joining = || shared.reader.status() == Status::Joining;
     // This obstacle is certain without a probe, so it is told at once.
-    let remote = seeds.borrow().iter().copied().find(|seed| is_beyond_loopback(shared.local, *seed));
-    publish(&shared, remote.and_then(|seed| JoinDiagnosis::of(&[(seed, Obstacle::OwnLoopback(shared.local))])));
+    let remote = seeds.borrow().addrs.iter().copied().find(|seed| is_beyond_loopback(shared.local, *seed));
+    publish(&shared, remote.and_then(|seed| JoinDiagnosis::of(&[(seed, Obstacle::OwnLoopback(shared.local))], &[])));
+    if seeds.borrow().addrs.is_empty() {
+        shared.join_diagnosis.store(JoinDiagnosis::of(&[], &seeds.borrow().failures).map(Arc::new));
+    }
     let mut wait = EXAMINE_AFTER_MIN;
     loop {
         sleep(wait).await;
@@ -166,13 +198,14 @@ pub(super) async fn diagnose_while_joining(
         }
         let is_recent = shared.since_join_progress().is_some_and(|since| since < PROGRESS_LOGGED_EVERY);
         if let Some(progress) = shared.join_progress.load_full().filter(|_| is_recent) {
-            tracing::warn!(target: NODE_LOG, "not joined yet: {} of records have arrived", size_in_words(progress.received));
+            tracing::warn!(target: NODE_LOG,
+                "not joined yet: {} of records have arrived", size_in_words(progress.received));
             publish(&shared, None);
             wait = PROGRESS_LOGGED_EVERY;
             continue;
         }
-        let addrs = seeds.borrow().clone();
-        publish(&shared, diagnose(&shared, &trust, &streams, addrs).await.filter(|_| is_joining()));
+        let found = seeds.borrow().clone();
+        publish(&shared, diagnose(&shared, &trust, &streams, found).await.filter(|_| is_joining()));
     }
 }
 
@@ -189,17 +222,19 @@ async fn diagnose(
     shared: &Arc<SharedDriverState>,
     trust: &Trust,
     streams: &Arc<Streams>,
-    seeds: Vec<SocketAddr>,
+    seeds: ResolvedSeeds,
 ) -> Option<JoinDiagnosis> {
     if let Some(found) = JoinDiagnosis::of_refused_rules(shared) {
         return Some(found);
     }
     let mut under_way = JoinSet::new();
-    for seed in seeds.into_iter().take(EXAMINED_MAX) {
+    for seed in seeds.addrs.into_iter().take(EXAMINED_MAX) {
         let (shared, trust, streams) = (Arc::clone(shared), trust.clone(), Arc::clone(streams));
         under_way.spawn(async move { Some((seed, examine(&shared, &trust, &streams, seed).await?)) });
     }
-    JoinDiagnosis::of(&under_way.join_all().await.into_iter().flatten().collect::<Vec<_>>())
+    let obstacles: Vec<_> = under_way.join_all().await.into_iter().flatten().collect();
+    // A member with all records only waits for the answer of one that has its name.
+    JoinDiagnosis::of(&obstacles, &seeds.failures).filter(|_| !shared.has_records.load(Ordering::Relaxed))
 }
 
 /// Returns `None` if the seed is this member itself, or cannot be examined.
@@ -222,6 +257,9 @@ async fn examine(
     if is_beyond_loopback(shared.local, seed) {
         return Some(Obstacle::OwnLoopback(shared.local));
     }
+    if let Some(missing) = MissingWay::towards(seed, shared.local) {
+        return Some(Obstacle::NoWay(missing));
+    }
     if let Some(end) = shared.certificate_end.filter(|end| end.has_passed()) {
         return Some(Obstacle::OwnCertificateExpired(end));
     }
@@ -232,6 +270,11 @@ async fn examine(
     let answer = probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await;
     if let Some((_, protocol)) = OTHER_PORTS.iter().find(|(port, _)| answer.is_err() && *port == seed.port()) {
         return Some(Obstacle::OtherPort(protocol));
+    }
+    if let Ok(member) = answer
+        && let Some(missing) = MissingWay::towards(member.addr, shared.local)
+    {
+        return Some(Obstacle::AdvertisesOutOfReach(member.addr, missing));
     }
     Some(match answer {
         Ok(member) if member.id == shared.peer().id => {
@@ -270,7 +313,7 @@ async fn examine_key_refusal(streams: &Streams, seed: SocketAddr) -> Option<Obst
 }
 
 /// Whether `local` is on loopback and `seed` on another machine. Loopback does reach the other addresses of its own
-/// machine, which are those that can be bound.
+/// machine.
 fn is_beyond_loopback(local: SocketAddr, seed: SocketAddr) -> bool {
     let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
     is_loopback(local) && !is_loopback(seed) && is_foreign(seed.ip())

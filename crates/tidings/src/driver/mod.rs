@@ -2,6 +2,7 @@
 //! empty, and then handles timers. The node gets its clock and its random numbers only from this driver.
 
 mod aside_watch;
+mod bridge_watch;
 mod check_failures;
 mod check_runner;
 mod check_status;
@@ -27,6 +28,7 @@ pub(crate) mod message_router;
 pub(crate) mod name_counters;
 mod neighbours;
 pub(crate) mod operator;
+mod ports;
 mod program_instances;
 mod pulse;
 mod same_cluster;
@@ -48,6 +50,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
@@ -119,6 +122,8 @@ pub(crate) struct DriverConfig {
     pub(crate) name: Arc<str>,
     pub(crate) zone: Arc<str>,
     pub(crate) bind: SocketAddr,
+    /// Whether port 0 means one of the ports for programs, if the member has a key.
+    pub(crate) takes_program_port: bool,
     pub(crate) advertise: Advertise,
     pub(crate) join: Vec<Target>,
     /// Whether the user has named join targets. The default target of `Builder::from_env` does not count.
@@ -201,6 +206,7 @@ enum DriverEvent {
     ResponseReceived(StreamResponse),
     Seeds(ResolvedSeeds),
     FoundBehindBalancer(SocketAddr),
+    NameMoved(SocketAddr),
     AddressCheckDue,
     Doubt(NodeId),
     Command(Option<DriverCommand>),
@@ -216,10 +222,12 @@ struct Driver {
     ticks: TickSchedule,
     inbound: mpsc::Receiver<InboundRequest>,
     answers: mpsc::UnboundedReceiver<StreamResponse>,
-    seeds: mpsc::Receiver<ResolvedSeeds>,
+    seeds: watch::Receiver<ResolvedSeeds>,
     seed_list: SeedList,
     behind_balancers: mpsc::Receiver<SocketAddr>,
-    /// Never ticks if the address cannot change.
+    /// New addresses of the advertised host name.
+    name_moves: mpsc::Receiver<SocketAddr>,
+    /// Never ticks for a member on loopback.
     address_checks: Ticks,
     /// The members to which this one should hold an idle connection.
     neighbours: watch::Sender<Vec<Peer>>,
@@ -292,7 +300,8 @@ impl Driver {
             readable = self.socket.readable() => DriverEvent::Readable(readable),
             Some(inbound) = self.inbound.recv() => DriverEvent::RequestReceived(inbound),
             Some(answer) = self.answers.recv() => DriverEvent::ResponseReceived(answer),
-            Some(seeds) = self.seeds.recv() => DriverEvent::Seeds(seeds),
+            Ok(()) = self.seeds.changed() => DriverEvent::Seeds(self.seeds.borrow_and_update().clone()),
+            Some(addr) = self.name_moves.recv() => DriverEvent::NameMoved(addr),
             Some(addr) = self.behind_balancers.recv() => DriverEvent::FoundBehindBalancer(addr),
             () = self.address_checks.next() => DriverEvent::AddressCheckDue,
             Some(id) = self.doubts.recv() => DriverEvent::Doubt(id),
@@ -303,7 +312,7 @@ impl Driver {
 
     fn update_seeds(&mut self) {
         let seeds = self.seed_list.for_node(self.shared.peer().addr.ip());
-        self.effects.update_address(|own, now| own.set_seeds(now, &seeds.addrs));
+        self.effects.update_address(|own, _| own.set_seeds(&seeds.addrs));
         self.effects.seeds(seeds);
     }
 
@@ -313,6 +322,7 @@ impl Driver {
             self.seed_list.warn_if_founding(self.effects.node());
             let _ = self.effects.handle_input(Input::Wake);
         }
+        self.shared.has_records.store(self.effects.node().joined_at().is_some(), Ordering::Relaxed);
         // Handshakes that fail bring bytes too, but no records.
         if self.effects.node().is_ready() || !self.effects.has_responding_peer() {
             return;
@@ -372,9 +382,12 @@ impl Driver {
             DriverEvent::RequestReceived(inbound) => self.effects.receive_request(inbound),
             DriverEvent::ResponseReceived(answer) => self.effects.receive_response(answer),
             DriverEvent::Seeds(seeds) => {
-                self.seed_list.resolved = seeds;
-                self.update_seeds();
+                let before = std::mem::replace(&mut self.seed_list.resolved, seeds.clone());
+                if (before.addrs, before.are_all) != (seeds.addrs, seeds.are_all) {
+                    self.update_seeds();
+                }
             }
+            DriverEvent::NameMoved(addr) => self.effects.change_address(addr),
             DriverEvent::FoundBehindBalancer(addr) => {
                 self.seed_list.behind_balancer = Some(addr);
                 self.update_seeds();
@@ -382,6 +395,7 @@ impl Driver {
             DriverEvent::AddressCheckDue => {
                 let members = self.shared.reader.members();
                 self.effects.update_address(|own, now| own.follow(now, &members));
+                self.effects.follow_bridges();
             }
             DriverEvent::Doubt(id) => drop(self.effects.handle_input(Input::Doubt(id))),
             DriverEvent::Command(Some(command)) => self.handle_commands(command),

@@ -55,10 +55,10 @@ impl SeedList {
 
     /// What the node is told. `own` is the advertised address.
     pub(super) fn for_node(&self, own: IpAddr) -> ResolvedSeeds {
-        let ResolvedSeeds { mut addrs, are_all } = self.resolved.clone();
+        let ResolvedSeeds { mut addrs, are_all, failures } = self.resolved.clone();
         let may_hide_others = self.founds_at.is_some() && addrs.iter().any(|seed| may_be_balancer(*seed, own));
         addrs.extend(self.added.iter().chain(&self.behind_balancer).filter(|addr| !self.resolved.addrs.contains(addr)));
-        ResolvedSeeds { addrs, are_all: are_all && !may_hide_others }
+        ResolvedSeeds { addrs, are_all: are_all && !may_hide_others, failures }
     }
 
     pub(super) const fn next_wake(&self) -> Option<Time> {
@@ -113,8 +113,7 @@ impl SeedList {
 
 /// Whether a seed has an address that this machine neither has nor advertises.
 pub(super) fn may_be_balancer(seed: SocketAddr, own: IpAddr) -> bool {
-    // To bind the address would prove nothing: hosts with a balancer often allow that for any address.
-    seed.ip() != own && !seed.ip().is_loopback() && !interfaces::ips().contains(&seed.ip())
+    seed.ip() != own && interfaces::is_foreign(seed.ip())
 }
 
 /// Asks from a new port, which is a new flow.

@@ -89,6 +89,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) join_diagnosis: ArcSwapOption<JoinDiagnosis>,
     /// `None` until more than a handshake has arrived.
     pub(super) join_progress: ArcSwapOption<JoinProgress>,
+    /// Whether the join has fetched all records, although the member may not be ready yet.
+    pub(super) has_records: AtomicBool,
     /// When this member's certificate expires; `None` unless it is from files.
     pub(crate) certificate_end: Option<CertificateEnd>,
     pub(crate) identity: Option<Arc<MemberIdentity>>,

@@ -1,12 +1,10 @@
 //! Starts a driver: its ports, its address, its node and its tasks.
 
-use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
-use crate::host::tcp::TcpListener;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, mpsc, watch};
 
@@ -17,6 +15,7 @@ use super::handle::WeakDriverHandle;
 use super::host_connects::HostConnects;
 use super::measurer::Measurer;
 use super::member_troubles::TroubleWatch;
+use super::ports::bind_ports;
 use super::program_instances::ProgramInstances;
 use super::pulse::LoopPulse;
 use super::saved_state::{self, SavedState};
@@ -39,11 +38,14 @@ use crate::host::panics::Panics;
 use crate::host::random::{NoRandomBytes, random};
 use crate::host::ticks::{TickSchedule, Ticks};
 use crate::host::timer::LoopTimer;
+use crate::net::advertise::Advertise;
+use crate::net::advertised_name;
 use crate::net::agent_search::AgentSearch;
-use crate::net::own_address::{ADDRESS_GONE_CHECK_EVERY, OwnAddress};
+use crate::net::own_address::{ADDRESS_CHANGED_CHECK_EVERY, ADDRESS_GONE_CHECK_EVERY, OwnAddress};
 use crate::net::seeds::{self, ResolvedSeeds};
-use crate::net::socket::{BindError, Socket};
+use crate::net::socket::Socket;
 use crate::net::streams::{InboundRequest, StreamLimits, Streams};
+use crate::net::target_lookups::TargetLookups;
 use crate::store::copy_check;
 use crate::store::data_dir::SavedAddress;
 use crate::store::recorder::Recorder;
@@ -57,12 +59,6 @@ use tidings_core::node::{Config, Node};
 use tidings_core::view::ViewReader;
 use tidings_core::view::{Status, View};
 use tidings_core::wire::cluster_tag;
-
-/// How many times the driver tries to bind a port that is in use, before a last attempt. A member that was dropped just
-/// now, perhaps by a cancelled start, frees its port some milliseconds later.
-const BIND_TRIES: usize = 20;
-/// Time between two attempts to bind a port that is in use.
-const BIND_RETRY_AFTER: Duration = Duration::from_millis(5);
 
 /// Limit on incoming requests that wait for the driver. More are refused.
 const INBOUND_QUEUE_MAX: usize = 64;
@@ -79,13 +75,15 @@ impl Driver {
         panics: Panics,
     ) -> Result<Self, DriverStartError> {
         let clock = MemberClock::start();
-        let (socket, listener) = bind_ports(&plan).await?;
+        let mut lookups = TargetLookups::begin(&plan.join);
+        let advertised_name = resolve_advertised_name(&mut plan).await?;
+        let seeds_found = seeds::resolve_first(&mut lookups).await;
+        let (socket, listener) = bind_ports(&plan, &seeds_found).await?;
         let local = socket.local_addr();
         let tag = cluster_tag(&plan.cluster);
         let mut config = new_config(&plan, local)?;
         let mut view = View::new();
         view.fail_over_to(plan.failover.clone());
-        let seeds_found = seeds::resolve_first(&plan.join).await;
         let (data_dir, saved) = match plan.data_dir.clone() {
             Some(path) => {
                 let opening = saved_state::open(&path, &mut plan, &mut config, &seeds_found.addrs, clock.now());
@@ -101,9 +99,9 @@ impl Driver {
 
         let founds_at = (!plan.join.is_empty()).then(|| clock.now() + plan.founds_after);
         let seed_list = SeedList::new(seeds_found.clone(), founds_at);
-        let ResolvedSeeds { addrs, are_all } = seed_list.for_node(config.addr.ip());
+        let ResolvedSeeds { addrs, are_all, .. } = seed_list.for_node(config.addr.ip());
         (config.seeds, config.must_join) = (addrs, !are_all);
-        let (tell_seeds, seeds) = mpsc::channel(1);
+        let (tell_seeds, seeds) = watch::channel(seeds_found);
 
         let now = clock.now();
         let recording =
@@ -130,12 +128,11 @@ impl Driver {
         tokio::spawn(panics.clone().contained("asks balancers for members", search));
         let mut ticks = TickSchedule::default();
         if !plan.join.is_empty() {
-            let (tell_addrs, addrs) = watch::channel(seeds_found.addrs.clone());
-            let diagnose = diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), Arc::clone(&streams), addrs);
+            let diagnose =
+                diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), Arc::clone(&streams), seeds.clone());
             tokio::spawn(panics.clone().contained("examines the seeds", diagnose));
             let searches = ticks.add(now, seeds::SEARCH_EVERY);
-            let resolve =
-                seeds::keep_resolving(plan.join, seeds_found, view.reader(), tell_seeds, tell_addrs, searches);
+            let resolve = seeds::keep_resolving(lookups, view.reader(), tell_seeds, searches);
             tokio::spawn(panics.clone().fatal("resolves the join targets", resolve));
         }
         let (neighbours, to_connect) = watch::channel(Vec::new());
@@ -154,9 +151,16 @@ impl Driver {
             };
             tokio::spawn(panics.clone().fatal("keeps connections to neighbours", connections.run(listener)));
         }
+        let (tell_move, name_moves) = mpsc::channel(1);
+        if let Some(name) = advertised_name {
+            let follow = advertised_name::follow(name, config.addr, local.ip(), tell_move);
+            tokio::spawn(panics.clone().fatal("follows the advertised name", follow));
+        }
+        let is_on_loopback = local.ip().is_loopback();
         let address_checks = match own_address {
             Some(_) => ticks.add(now, ADDRESS_GONE_CHECK_EVERY),
-            None => Ticks(mpsc::channel(1).1),
+            None if is_on_loopback => Ticks(mpsc::channel(1).1),
+            None => ticks.add(now, ADDRESS_CHANGED_CHECK_EVERY),
         };
         let (tell_answers, answers) = mpsc::unbounded_channel();
         let mut effects = EffectRunner::new(EffectRunnerParts {
@@ -175,6 +179,9 @@ impl Driver {
         if !plan.tags.is_empty() {
             // A node accepts them as its first input.
             let _ = effects.handle_input(Input::SetTags(plan.tags));
+        }
+        if !is_on_loopback {
+            effects.follow_bridges();
         }
         if let Some((view, restart)) = shared.saved.as_ref().zip(saved.restart.as_ref()) {
             effects.handle_all(saved_state::instances_before_restart(view, restart));
@@ -196,6 +203,7 @@ impl Driver {
             seeds,
             seed_list,
             behind_balancers,
+            name_moves,
             address_checks,
             neighbours,
             neighbours_at: plan.neighbour_connections.then_some(now),
@@ -229,6 +237,15 @@ fn new_config(plan: &DriverConfig, local: SocketAddr) -> Result<Config, NoRandom
     })
 }
 
+/// Replaces a stated host name by its address, and returns the name.
+async fn resolve_advertised_name(plan: &mut DriverConfig) -> Result<Option<String>, DriverStartError> {
+    let Some((name, port)) = plan.advertise.name() else { return Ok(None) };
+    let ip = advertised_name::resolve_first(&name, plan.founds_after).await?;
+    plan.advertise = Advertise::Addr(SocketAddr::new(ip, port));
+    plan.bind = plan.advertise.listen_addr(plan.bind, plan.trust.has_secret());
+    Ok(Some(name))
+}
+
 /// Sets the address of `config` to the one to advertise. Returns what follows that address, if it can change.
 async fn choose_address(
     plan: &DriverConfig,
@@ -247,7 +264,7 @@ async fn choose_address(
     let local = config.addr;
     let mut own_address = None;
     config.addr = if plan.advertise.can_change(local) {
-        let own = OwnAddress::start(plan.advertise.clone(), local, saved_address, search.seeds, &config.remembered)?;
+        let own = OwnAddress::start(plan.advertise.clone(), local, saved_address, search.seeds)?;
         let own = own_address.insert(own);
         search.inform(own).await;
         own.warn_if_only_local();
@@ -326,6 +343,7 @@ impl SharedDriverState {
             refusal: ArcSwapOption::empty(),
             join_diagnosis: ArcSwapOption::empty(),
             join_progress: ArcSwapOption::empty(),
+            has_records: AtomicBool::new(false),
             certificate_end: None,
             identity: plan.trust.identity.clone(),
             status: watch::Sender::new(Status::Joining),
@@ -338,65 +356,6 @@ impl SharedDriverState {
             departed: ArcSwap::default(),
             #[cfg(feature = "test-cluster")]
             faults: Arc::clone(&socket.faults),
-        }
-    }
-}
-
-async fn bind_ports(plan: &DriverConfig) -> Result<(Arc<Socket>, Option<TcpListener>), BindError> {
-    match plan.neighbour_connections && plan.bind.port() == 0 {
-        true => bind_any_port_with_tcp(plan.bind).await,
-        false => Ok((bind(plan.bind).await?, None)),
-    }
-}
-
-async fn bind(addr: SocketAddr) -> Result<Arc<Socket>, BindError> {
-    for _ in 0..BIND_TRIES {
-        match Socket::bind(addr) {
-            Err(BindError::InUse { .. }) => tokio::time::sleep(BIND_RETRY_AFTER).await,
-            bound => return bound,
-        }
-    }
-    Socket::bind(addr)
-}
-
-/// Binds a port that is free for TCP too. The kernel chooses it for UDP alone, and a member that does not listen on TCP
-/// seems to be a silent host when it is paused.
-async fn bind_any_port_with_tcp(addr: SocketAddr) -> Result<(Arc<Socket>, Option<TcpListener>), BindError> {
-    for _ in 0..BIND_TRIES {
-        let socket = bind(addr).await?;
-        match TcpListener::bind(socket.local_addr()).await {
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
-            listener => return Ok((socket, listener.ok())),
-        }
-    }
-    Ok((bind(addr).await?, None))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_port_that_is_freed_just_now_can_be_bound() {
-        let before = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
-        let addr = before.local_addr().expect("it is bound");
-        let mut bound = std::pin::pin!(bind(addr));
-        tokio::select! {
-            biased;
-            bound = &mut bound => panic!("it is in use: {bound:?}"),
-            () = async {} => drop(before),
-        }
-        assert_eq!(bound.await.expect("it is free").local_addr(), addr);
-    }
-
-    #[tokio::test]
-    async fn a_port_that_the_kernel_chooses_is_free_for_tcp_too() {
-        let any = SocketAddr::from(([127, 0, 0, 1], 0));
-        // About seven of the ports below would be among these.
-        let _taken: Vec<_> = (0..100).map(|_| std::net::TcpListener::bind(any).expect("a free port")).collect();
-        for _ in 0..2_000 {
-            let (socket, listener) = bind_any_port_with_tcp(any).await.expect("a free port");
-            assert_eq!(listener.and_then(|listener| listener.local_addr().ok()), Some(socket.local_addr()));
         }
     }
 }

@@ -4,7 +4,7 @@
 
 use std::net::IpAddr;
 
-use super::interfaces::{InterfaceReach, NETLINK_ROUTE, add_facts, addresses};
+use super::interfaces::{NETLINK_ROUTE, own_bridges};
 use super::netlink::{attribute, dump, field};
 
 const RTM_GETNEIGH: u16 = 30;
@@ -16,12 +16,9 @@ const NEIGHBOUR_HEADER_BYTES: usize = 12;
 const INDEX_AT: usize = 4;
 
 /// The addresses that have answered on one of this machine's own bridges; none if the kernel does not tell. The bridge
-/// with the `advertised` address does not count, because its uplink may only look like a container's. This blocks.
+/// with the `advertised` address does not count. This blocks.
 pub fn guest_addresses(advertised: IpAddr) -> Vec<IpAddr> {
-    let mut own = addresses().unwrap_or_default();
-    add_facts(&mut own, &[]);
-    let uplink = own.iter().find(|one| one.ip == advertised).map(|one| one.index);
-    own.retain(|one| one.reach == InterfaceReach::OwnGuests && Some(one.index) != uplink);
+    let own = own_bridges(advertised);
     let mut guests = Vec::new();
     let note = |message: &[u8]| {
         if let Some((index, ip)) = neighbour(message)

@@ -8,6 +8,7 @@ use if_addrs::IfAddr;
 
 use super::netlink::{attribute, dump, field};
 use tidings_core::sorted_map::SortedMap;
+use tidings_core::view::{OwnBridges, is_within};
 
 /// No network has these addresses (RFC 7526 and RFC 6666), so only a default route leads to them.
 const BEYOND_ALL_NETWORKS: [IpAddr; 2] =
@@ -27,8 +28,10 @@ pub(crate) struct LocalAddress {
     /// Whether it is a privacy address of IPv6, which expires within days.
     pub(crate) is_temporary: bool,
     pub(crate) has_default_route: bool,
-    /// Whether a route to another member leaves from it.
-    pub(crate) leads_to_members: bool,
+    /// Whether a route to a seed leaves from it.
+    pub(crate) leads_to_seeds: bool,
+    /// The same for a member that has answered.
+    pub(crate) leads_to_answer: bool,
 }
 
 /// Where an interface leads.
@@ -44,6 +47,11 @@ pub(crate) enum InterfaceReach {
 impl LocalAddress {
     pub(crate) fn has_in_subnet(&self, ip: IpAddr) -> bool {
         is_within(ip, self.ip, self.prefix_len)
+    }
+
+    /// Whether it is neither loopback nor that of a bridge for guests.
+    pub(crate) fn may_lead_outside(&self) -> bool {
+        self.reach != InterfaceReach::OwnGuests && !self.ip.is_loopback()
     }
 }
 
@@ -63,7 +71,8 @@ pub(crate) fn addresses() -> io::Result<Vec<LocalAddress>> {
         reach: if one.is_oper_up() { InterfaceReach::OtherMachines } else { InterfaceReach::Nowhere },
         is_temporary: false,
         has_default_route: false,
-        leads_to_members: false,
+        leads_to_seeds: false,
+        leads_to_answer: false,
         interface: one.name,
     };
     Ok(if_addrs::get_if_addrs()?.into_iter().map(address).collect())
@@ -79,45 +88,50 @@ pub(crate) fn has_ipv6() -> bool {
     !super::is_simulated() && UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok()
 }
 
-/// Whether this machine does not have the address.
-pub(crate) fn is_foreign(ip: IpAddr) -> bool {
-    if super::is_simulated() {
-        return !ip.is_loopback() && !ips().contains(&ip);
-    }
-    UdpSocket::bind((ip, 0)).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
+/// Whether this machine does not have the address. To bind it would prove nothing, because hosts with a floating
+/// address often allow that for any. The route is asked first, since a list of all addresses can be long.
+pub fn is_foreign(ip: IpAddr) -> bool {
+    let is_own_source = !super::is_simulated() && source_towards(ip) == Some(ip);
+    !ip.is_loopback() && !is_own_source && !ips().contains(&ip)
 }
 
-/// Finds out where each address leads. `members` are the addresses of other members, the most important first.
-pub(crate) fn add_facts(addresses: &mut [LocalAddress], members: &[IpAddr]) {
+/// The addresses of this machine's own bridges. The bridge with the `advertised` address does not count, because its
+/// uplink may only look like a container's.
+pub(crate) fn own_bridges(advertised: IpAddr) -> Vec<LocalAddress> {
+    let mut own = addresses().unwrap_or_default();
+    add_facts(&mut own, &[], &[]);
+    let uplink = own.iter().find(|one| one.ip == advertised).map(|one| one.index);
+    own.retain(|one| one.reach == InterfaceReach::OwnGuests && Some(one.index) != uplink);
+    own
+}
+
+/// The subnets of the bridges of a machine that advertises this address.
+pub(crate) fn bridges_beside(advertised: IpAddr) -> OwnBridges {
+    own_bridges(advertised).iter().map(|one| (one.ip, one.prefix_len)).collect()
+}
+
+/// Finds out where each address leads. `seeds` and `answered` are addresses of other members.
+pub(crate) fn add_facts(addresses: &mut [LocalAddress], seeds: &[IpAddr], answered: &[IpAddr]) {
     if super::is_simulated() {
         return;
     }
     let temporary = temporary_addresses();
     addresses.iter_mut().for_each(|one| one.is_temporary = temporary.contains(&one.ip));
     let is_elsewhere = |ip: &&IpAddr| !ip.is_loopback() && addresses.iter().all(|one| one.ip != **ip);
-    let to_members = sources(addresses, members.iter().filter(is_elsewhere).take(ROUTED_MAX));
+    let to_seeds = sources(addresses, seeds.iter().filter(is_elsewhere).take(ROUTED_MAX));
+    let to_answered = sources(addresses, answered.iter());
     let by_default = sources(addresses, BEYOND_ALL_NETWORKS.iter());
     let has_default: Vec<_> =
         addresses.iter().filter(|one| by_default.contains(&one.ip)).map(|one| one.index).collect();
     let reach = reach_of_links();
     for one in addresses {
-        one.leads_to_members = to_members.contains(&one.ip);
+        one.leads_to_seeds = to_seeds.contains(&one.ip);
+        one.leads_to_answer = to_answered.contains(&one.ip);
         one.has_default_route = by_default.contains(&one.ip);
         if let Some(reach) = reach.get(&one.index).filter(|_| !has_default.contains(&one.index)) {
             one.reach = *reach;
         }
     }
-}
-
-pub(crate) fn is_within(ip: IpAddr, network: IpAddr, bits: u8) -> bool {
-    let (ip, network, width) = match (ip, network) {
-        (IpAddr::V4(ip), IpAddr::V4(network)) => (u128::from(u32::from(ip)), u128::from(u32::from(network)), 32),
-        (IpAddr::V6(ip), IpAddr::V6(network)) => (u128::from(ip), u128::from(network), 128),
-        _ => return false,
-    };
-    // For a prefix of 0 bits, `checked_shr` can refuse the shift, because it is as wide as the type. Every address
-    // matches such a prefix.
-    (ip ^ network).checked_shr(width - u32::from(bits)).unwrap_or(0) == 0
 }
 
 /// The addresses from which the routing table sends to these targets. A temporary one stands for its whole subnet.
@@ -128,8 +142,8 @@ fn sources<'t>(addresses: &[LocalAddress], targets: impl Iterator<Item = &'t IpA
     stable.chain(used.iter().copied()).collect()
 }
 
-/// Connecting a UDP socket sends nothing.
-fn source_towards(target: IpAddr) -> Option<IpAddr> {
+/// `None` if there is no route. Connecting a UDP socket sends nothing.
+pub(crate) fn source_towards(target: IpAddr) -> Option<IpAddr> {
     let any: IpAddr = if target.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
     let socket = UdpSocket::bind((any, 0)).ok()?;
     socket.connect((target, 1)).ok()?;
@@ -194,7 +208,7 @@ mod tests {
     #[cfg(target_os = "linux")]
     fn the_loopback_interface_leads_nowhere() {
         let mut listed = addresses().unwrap();
-        add_facts(&mut listed, &[]);
+        add_facts(&mut listed, &[], &[]);
         let loopback = listed.iter().find(|one| one.ip == Ipv4Addr::LOCALHOST).unwrap();
         assert_eq!(loopback.reach, InterfaceReach::Nowhere);
     }

@@ -4,23 +4,27 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 
-use super::address_ranking::AddressHints;
-use crate::host::interfaces::{self, InterfaceReach, LocalAddress, is_within};
+use crate::host::interfaces::{self, InterfaceReach, LocalAddress};
+use tidings_core::grammar::with_default_port;
+use tidings_core::records::{Endpoint, Host};
+use tidings_core::view::is_within;
 
 /// How the advertised address is determined.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub enum Advertise {
-    /// The bound address. If that is unspecified (`0.0.0.0`, `::`), an address of the machine: the one at
-    /// which other machines reach the member. Until one has, the member chooses again when its network changes.
+    /// The bound address. If that is unspecified (`0.0.0.0`, `::`), the source address of the route to a member on
+    /// another machine.
     #[default]
     Auto,
     /// This address. Port 0 means the bound port.
     Addr(SocketAddr),
+    /// The address of this host name, and a port as for [`Addr`](Self::Addr).
+    Name(String, u16),
     /// The first address of this network interface.
     Interface(String),
     /// The machine's address in this network, which is given by an address and the length of its prefix in bits.
     Network(IpAddr, u8),
-    /// The address in this environment variable, with or without a port.
+    /// The address or the host name in this environment variable, with or without a port.
     Variable(String),
 }
 
@@ -28,7 +32,7 @@ pub enum Advertise {
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AdvertiseError {
     /// The text has none of the accepted forms.
-    #[error("{0:?} is not auto, ADDR[:PORT], iface:NAME, cidr:NET or env:VAR")]
+    #[error("{0:?} is not auto, HOST[:PORT], iface:NAME, cidr:NET or env:VAR")]
     Malformed(String),
     /// The variable is not set, or holds no address.
     #[error("the environment variable {name} holds no address: {value:?}")]
@@ -44,6 +48,20 @@ pub enum AdvertiseError {
         /// Every address of this machine, with its interface.
         candidates: String,
     },
+    /// The host name does not resolve.
+    #[error("the name {name:?} does not resolve: {cause}")]
+    Unresolved {
+        /// The name.
+        name: String,
+        /// What the resolver has said.
+        cause: String,
+    },
+    /// The host name leads every caller to its own machine.
+    #[error("the name {0:?} gives only loopback; correct it in /etc/hosts, or state an address")]
+    OnlyLoopback(String),
+    /// A host name must lead beyond loopback, which needs a key.
+    #[error("the name {0:?} is for other machines; set a cluster key, or allow it with `insecure`")]
+    NameWithoutKey(String),
     /// The machine's addresses cannot be listed.
     #[error("the network interfaces cannot be listed: {0}")]
     Interfaces(String),
@@ -91,18 +109,27 @@ impl FromStr for Advertise {
                 let most = if ip.is_ipv4() { 32 } else { 128 };
                 if bits <= most { Ok(Self::Network(ip, bits)) } else { Err(wrong()) }
             }
-            _ => Err(wrong()),
+            _ => host_name(text).ok_or_else(wrong),
         }
     }
 }
 
 impl Advertise {
-    /// Whether the advertised address may change while the member runs.
+    /// The host name that is stated, also in a variable, with its port.
+    pub fn name(&self) -> Option<(String, u16)> {
+        match self {
+            Self::Name(name, port) => Some((name.clone(), *port)),
+            Self::Variable(variable) => host_name(std::env::var(variable).ok()?.trim())?.name(),
+            _ => None,
+        }
+    }
+
+    /// Whether the member chooses among the addresses of its machine, again and again.
     pub(crate) fn can_change(&self, bound: SocketAddr) -> bool {
         match self {
             Self::Auto => bound.ip().is_unspecified(),
             Self::Interface(_) | Self::Network(..) => true,
-            Self::Addr(_) | Self::Variable(_) => false,
+            Self::Addr(_) | Self::Name(..) | Self::Variable(_) => false,
         }
     }
 
@@ -134,6 +161,9 @@ impl Advertise {
         match self {
             Self::Auto if !bound.ip().is_unspecified() => Ok(bound),
             Self::Addr(addr) => Ok(with_port(*addr)),
+            Self::Name(name, _) => {
+                Err(AdvertiseError::Unresolved { name: name.clone(), cause: "the member has not started".to_owned() })
+            }
             Self::Variable(name) => {
                 let value = std::env::var(name).unwrap_or_default();
                 let addr = address(value.trim()).map(with_port);
@@ -150,8 +180,8 @@ impl Advertise {
 
     fn best_address(&self, bound: IpAddr) -> Result<LocalAddress, AdvertiseError> {
         let mut listed = interfaces::addresses()?;
-        interfaces::add_facts(&mut listed, &[]);
-        let best = AddressHints::default().best(&self.choices(&listed, bound));
+        interfaces::add_facts(&mut listed, &[], &[]);
+        let best = self.choices(&listed, bound).into_iter().min_by_key(|one| rank_as_guess(one));
         best.cloned().ok_or_else(|| AdvertiseError::none_of(&listed))
     }
 
@@ -172,6 +202,31 @@ impl Advertise {
                 Self::Network(network, bits) => is_within(candidate.ip, *network, *bits),
                 _ => !candidate.ip.is_loopback() && !is_link_local(candidate.ip),
             }
+    }
+}
+
+/// Ranks an address while no member has answered. The lowest wins. Every member can reach IPv4, so that comes first.
+pub(super) fn rank_as_guess(one: &LocalAddress) -> [bool; 7] {
+    let is_private = match one.ip {
+        IpAddr::V4(ip) => ip.is_private(),
+        IpAddr::V6(ip) => ip.is_unique_local(),
+    };
+    [
+        one.reach == InterfaceReach::OwnGuests,
+        one.is_temporary,
+        !one.leads_to_seeds,
+        one.reach == InterfaceReach::Nowhere,
+        one.ip.is_ipv6(),
+        !is_private,
+        !one.has_default_route,
+    ]
+}
+
+/// Parses `NAME` or `NAME:PORT`.
+fn host_name(text: &str) -> Option<Advertise> {
+    match with_default_port(text, 0).parse().ok()? {
+        Endpoint { host: Host::Name(name), port } => Some(Advertise::Name(name.to_string(), port)),
+        _ => None,
     }
 }
 
@@ -213,8 +268,17 @@ mod tests {
     }
 
     #[test]
+    fn a_host_name_may_have_a_port() {
+        let name = |text: &str| text.parse::<Advertise>().unwrap().name();
+        assert_eq!(
+            [name("db-1.example"), name("db-1.example:99")],
+            [0, 99].map(|port| Some(("db-1.example".into(), port)))
+        );
+    }
+
+    #[test]
     fn nonsense_is_refused() {
-        for wrong in ["", "0.0.0.0", "here", "iface:", "cidr:10.0.0.0", "cidr:10.0.0.0/33", "cidr:x/8", "env:"] {
+        for wrong in ["", "0.0.0.0", "not here", "iface:", "cidr:10.0.0.0", "cidr:10.0.0.0/33", "cidr:x/8", "env:"] {
             assert!(wrong.parse::<Advertise>().is_err(), "{wrong}");
         }
     }

@@ -1,7 +1,7 @@
 //! The network of a live member: its one UDP port, the streams on it, and the addresses of itself and of its seeds.
 
-mod address_ranking;
 pub(crate) mod advertise;
+pub(crate) mod advertised_name;
 pub(crate) mod agent_search;
 pub(crate) mod bind_error;
 mod connected_port;
@@ -21,4 +21,5 @@ mod source_address;
 mod srv;
 pub(crate) mod streams;
 pub(crate) mod target;
+pub(crate) mod target_lookups;
 mod udp_port;

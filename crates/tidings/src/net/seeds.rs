@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::target::{ResolvedTarget, Target};
+use super::target_lookups::TargetLookups;
 use crate::NODE_LOG;
 use crate::host::ticks::Ticks;
 use tidings_core::collect::CollectTree as _;
@@ -20,9 +20,6 @@ pub(crate) const SEED_ADDRS_MAX: usize = 256;
 /// How long a start waits for join targets to resolve. After this time the member runs without the targets that are not
 /// resolved yet.
 const FIRST_MAX: Duration = Duration::from_secs(2);
-
-/// How long one join target may take to resolve after the start.
-const NAME_MAX: Duration = Duration::from_secs(10);
 
 /// Longest time between two resolutions while the member is joining.
 const JOINING_EVERY: Duration = Duration::from_secs(3);
@@ -45,46 +42,50 @@ pub(crate) struct ResolvedSeeds {
     /// Whether every join target gave an address. If not, there may be members to join whose addresses are not known
     /// yet.
     pub(crate) are_all: bool,
+    /// A message for each target, or part of one, that gave no address.
+    pub(crate) failures: Vec<String>,
 }
 
-/// Resolves the join targets at the start. Those that take longer than [`FIRST_MAX`] are left out.
-pub(crate) async fn resolve_first(join: &[Target]) -> ResolvedSeeds {
-    let (found, failures) = resolve_all(join, FIRST_MAX).await;
-    warn_of(&failures);
+/// Waits for the join targets at the start, but for no longer than [`FIRST_MAX`].
+pub(crate) async fn resolve_first(lookups: &mut TargetLookups) -> ResolvedSeeds {
+    let _ = timeout(FIRST_MAX, async { while lookups.is_beginning() && lookups.take_news().await {} }).await;
+    let found = lookups.seeds();
+    warn_of(&found.failures);
     found
 }
 
-/// Resolves the join targets again and again, and sends each result that differs from the previous one to `tell`, and
-/// its addresses to `addrs`. A target that cannot be resolved causes a warning, and the others are still used.
+/// Resolves the join targets again and again, and sends each result that differs from the previous one to `tell`. A
+/// target that cannot be resolved causes a warning, and the others are still used.
 pub(crate) async fn keep_resolving(
-    join: Vec<Target>,
-    mut known: ResolvedSeeds,
+    mut lookups: TargetLookups,
     view: ViewReader,
-    tell: mpsc::Sender<ResolvedSeeds>,
-    addrs: watch::Sender<Vec<SocketAddr>>,
+    tell: watch::Sender<ResolvedSeeds>,
     ticks: Ticks,
 ) {
-    if join.iter().all(|target| target.fixed().is_some()) {
-        return;
-    }
-    let mut schedule = Schedule::new(ticks);
-    let mut warned = (Instant::now(), SortedSet::new());
-    loop {
-        schedule.wait(&known.addrs, &view).await;
-        let (found, failures) = resolve_all(&join, NAME_MAX).await;
-        if failures != warned.1 || warned.0.elapsed() >= JOINED_EVERY {
-            warn_of(&failures);
-            warned = (Instant::now(), failures);
+    let due = lookups.due.clone();
+    let ask_again = async {
+        let mut schedule = Schedule::new(ticks);
+        loop {
+            let seeds = tell.borrow().addrs.clone();
+            schedule.wait(&seeds, &view).await;
+            due.send_replace(());
         }
-        // The member must not forget where to join because a name server is down for a while.
-        if found.addrs.is_empty() || found == known {
-            continue;
+    };
+    let take_results = async {
+        let mut warned_at = Instant::now();
+        while lookups.take_news().await {
+            let found = lookups.seeds();
+            if found.failures != tell.borrow().failures || warned_at.elapsed() >= JOINED_EVERY {
+                warn_of(&found.failures);
+                warned_at = Instant::now();
+            }
+            tell.send_if_modified(|known| std::mem::replace(known, found) != *known);
         }
-        known.clone_from(&found);
-        addrs.send_replace(found.addrs.clone());
-        if tell.send(found).await.is_err() {
-            return;
-        }
+    };
+    tokio::select! {
+        biased;
+        () = take_results => {}
+        () = ask_again => {}
     }
 }
 
@@ -110,7 +111,8 @@ impl Schedule {
         sleep(SEARCH_EVERY).await;
         loop {
             self.note_occupied(seeds, view);
-            let is_seed_missing = seeds.is_empty() || self.occupied.len() < seeds.len();
+            // Members that start together may each find only themselves at first.
+            let is_seed_missing = seeds.is_empty() || self.occupied.len() < seeds.len() || has_one_machine(view);
             let longest = if view.status() == Status::Joining { JOINING_EVERY } else { JOINED_EVERY };
             // The wait is as long as the time since the search ended, so it doubles.
             let backoff = resolved_at.saturating_duration_since(self.lost_at + SEARCH_FOR);
@@ -134,36 +136,13 @@ impl Schedule {
     }
 }
 
-/// Returns the addresses, and a message for each target that failed.
-async fn resolve_all(join: &[Target], each_max: Duration) -> (ResolvedSeeds, SortedSet<String>) {
-    let (mut found, mut failures, mut are_all) = (SortedSet::new(), SortedSet::new(), true);
-    let mut under_way = tokio::task::JoinSet::new();
-    for target in join {
-        let target = target.clone();
-        under_way.spawn(async move {
-            let resolved = timeout(each_max, target.resolve_parts()).await;
-            match resolved.unwrap_or_else(|_| Err("no answer in time".to_owned())) {
-                Ok(mut resolved) => {
-                    resolved.failures.iter_mut().for_each(|failure| *failure = target.partial_failure(failure));
-                    resolved
-                }
-                Err(cause) => ResolvedTarget {
-                    addrs: Vec::new(),
-                    failures: vec![format!("cannot resolve {}: {cause}", target.shown())],
-                },
-            }
-        });
-    }
-    while let Some(resolved) = under_way.join_next().await {
-        let ResolvedTarget { addrs, failures: failed } = resolved.unwrap_or_default();
-        failures.extend(failed);
-        are_all &= !addrs.is_empty();
-        found.extend(addrs);
-    }
-    (ResolvedSeeds { addrs: found.into_iter().take(SEED_ADDRS_MAX).collect(), are_all }, failures)
+fn has_one_machine(view: &ViewReader) -> bool {
+    let members = view.members();
+    let mut machines = members.iter().filter(|member| member.state.is_present()).map(|member| member.peer.addr.ip());
+    machines.next().is_none_or(|first| machines.all(|other| other == first))
 }
 
-fn warn_of(failures: &SortedSet<String>) {
+fn warn_of(failures: &[String]) {
     for failure in failures {
         tracing::warn!(target: NODE_LOG, "{failure}");
     }
@@ -173,16 +152,29 @@ fn warn_of(failures: &SortedSet<String>) {
 mod tests {
     use super::*;
 
-    fn targets(texts: &[&str]) -> Vec<Target> {
-        texts.iter().map(|text| text.parse().expect("a target")).collect()
+    use crate::net::target::Target;
+
+    async fn resolve(texts: &[&str]) -> ResolvedSeeds {
+        let join: Vec<Target> = texts.iter().map(|text| text.parse().expect("a target")).collect();
+        resolve_first(&mut TargetLookups::begin(&join)).await
     }
 
     #[tokio::test]
     async fn a_target_that_fails_costs_no_other_address() {
-        let join =
-            targets(&["127.0.0.1:7001", "no-such-host.invalid:7002", "file:/no/such/file", "exec:false", "[::1]:7003"]);
-        let found = resolve_first(&join).await;
+        let found =
+            resolve(&["127.0.0.1:7001", "no-such-host.invalid:7002", "file:/no/such/file", "exec:false", "[::1]:7003"])
+                .await;
         assert_eq!(found.addrs, ["127.0.0.1:7001".parse().unwrap(), "[::1]:7003".parse().unwrap()]);
-        assert!(!found.are_all && resolve_first(&targets(&["127.0.0.1:7001"])).await.are_all);
+        assert!(!found.are_all && resolve(&["127.0.0.1:7001"]).await.are_all);
+        assert_eq!(found.failures.len(), 3, "{:?}", found.failures);
+    }
+
+    #[cfg(unix)]
+    #[tokio::test]
+    async fn an_answer_that_comes_after_the_start_is_used() {
+        let mut lookups = TargetLookups::begin(&["exec:sh -c 'sleep 2.5; echo 127.0.0.1:5'".parse().unwrap()]);
+        assert!(resolve_first(&mut lookups).await.failures[0].contains("no answer so far"));
+        assert!(lookups.take_news().await);
+        assert_eq!(lookups.seeds().addrs, ["127.0.0.1:5".parse().unwrap()]);
     }
 }

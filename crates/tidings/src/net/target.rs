@@ -1,17 +1,21 @@
 //! Join targets: the texts that name them, and how they resolve to addresses of members. Nothing is cached.
 
+use std::collections::VecDeque;
 use std::fmt;
+use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt as _};
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::NODE_LOG;
 use crate::host::command;
 use crate::host::machine::DEFAULT_GOSSIP;
+use crate::host::tcp::look_up;
 use tidings_core::grammar::{split_words, with_default_port};
 use tidings_core::records::Endpoint;
 use tidings_core::text_file::read_text;
@@ -24,6 +28,9 @@ pub(crate) const EXEC_MAX: Duration = Duration::from_secs(5);
 
 /// Limit on addresses from one target. Further ones are ignored.
 pub(crate) const TARGET_ADDRS_MAX: usize = 256;
+
+/// The number of names of one target that are looked up at once. Each lookup takes a thread.
+const LOOKUPS_AT_ONCE: usize = 32;
 
 /// A join target: a member, or a source from which addresses of members can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -137,65 +144,124 @@ impl Target {
     /// Resolves the target to its current addresses, and logs those of its parts that have none. The error says why
     /// there are none at all.
     pub async fn resolve(&self) -> Result<Vec<SocketAddr>, String> {
-        let ResolvedTarget { addrs, failures } = self.resolve_parts().await?;
-        failures.iter().for_each(|failure| tracing::warn!(target: NODE_LOG, "{}", self.partial_failure(failure)));
-        Ok(addrs)
+        let mut lookup = self.begin_lookup().await;
+        while lookup.advance().await {}
+        let found = lookup.found;
+        if let Some(cause) = found.cause_of_failure() {
+            return Err(cause);
+        }
+        found.messages(self).iter().for_each(|message| tracing::warn!(target: NODE_LOG, "{message}"));
+        Ok(found.addrs)
     }
 
-    pub(super) async fn resolve_parts(&self) -> Result<ResolvedTarget, String> {
-        let mut found = match self {
-            Self::Host(host) => ResolvedTarget { addrs: look_up(host).await?, failures: Vec::new() },
+    pub(super) async fn begin_lookup(&self) -> TargetLookup {
+        let mut lookup = TargetLookup { has_parts: !matches!(self, Self::Host(_)), ..TargetLookup::default() };
+        match self.hosts().await {
+            Ok(hosts) => hosts.into_iter().for_each(|host| lookup.add(host)),
+            Err(cause) => lookup.found.failures.push(cause),
+        }
+        lookup
+    }
+
+    /// Each `HOST:PORT` that the target names, or what is wrong with its line.
+    async fn hosts(&self) -> Result<Vec<Result<String, String>>, String> {
+        Ok(match self {
+            Self::Host(host) => vec![Ok(host.clone())],
             #[cfg(feature = "srv")]
-            Self::Service(name) => super::srv::resolve(name).await?,
+            Self::Service(name) => super::srv::targets_of(name).await?.into_iter().map(Ok).collect(),
             #[cfg(not(feature = "srv"))]
             Self::Service(_) => return Err("built without the feature srv".to_owned()),
             Self::File(path) => {
                 let file = tokio::fs::File::open(path).await.map_err(|error| error.to_string())?;
-                listed(&read_some(file).await?).await
+                listed(&read_some(file).await?)
             }
-            Self::Command(words) => listed(&run(words).await?).await,
-        };
-        found.addrs.truncate(TARGET_ADDRS_MAX);
-        Ok(found)
-    }
-
-    pub(super) fn partial_failure(&self, failure: &str) -> String {
-        format!("cannot resolve {failure}; the rest of {} is used", self.shown())
+            Self::Command(words) => listed(&run(words).await?),
+        })
     }
 }
 
 /// The addresses of a join target.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct ResolvedTarget {
     pub(super) addrs: Vec<SocketAddr>,
-    /// Each of its lines or SRV records that gave no address, with the cause.
-    pub(super) failures: Vec<String>,
+    /// Why the target, or each of its lines or SRV records, gave no address.
+    failures: Vec<String>,
 }
 
-async fn look_up(host: &str) -> Result<Vec<SocketAddr>, String> {
-    crate::host::tcp::look_up(host).await.map_err(|error| error.to_string())
-}
+impl ResolvedTarget {
+    /// `None` unless a failure has left the target without any address.
+    fn cause_of_failure(&self) -> Option<String> {
+        let first = self.failures.first().filter(|_| self.addrs.is_empty())?;
+        Some(match self.failures.len() - 1 {
+            0 => first.clone(),
+            more => format!("{first}, and {more} more fail"),
+        })
+    }
 
-/// Resolves the lines of a list. A line that is wrong costs only itself.
-async fn listed(text: &str) -> ResolvedTarget {
-    let mut found = ResolvedTarget::default();
-    for line in text.lines() {
-        let line = line.split('#').next().unwrap_or_default().trim();
-        if line.is_empty() || found.addrs.len() >= TARGET_ADDRS_MAX {
-            continue;
+    /// What the operator is told of the failures.
+    pub(super) fn messages(&self, target: &Target) -> Vec<String> {
+        let target = target.shown();
+        if let Some(cause) = self.cause_of_failure() {
+            return vec![format!("cannot resolve {target}: {cause}")];
         }
-        // Only hosts are allowed, because a list that names other lists could name itself.
-        let addrs = match line.parse() {
-            Ok(Target::Host(host)) => look_up(&host).await,
-            Ok(_) => Err("a list holds only HOST:PORT".to_owned()),
-            Err(error) => Err(TargetError::to_string(&error)),
-        };
-        match addrs {
-            Ok(addrs) => found.addrs.extend(addrs),
-            Err(cause) => found.failures.push(format!("{line:?}: {cause}")),
+        let mut failures = self.failures.clone();
+        failures.sort();
+        failures.iter().map(|failure| format!("cannot resolve {failure}; the rest of {target} is used")).collect()
+    }
+}
+
+/// One lookup of all hosts of a target, side by side.
+#[derive(Default, Debug)]
+pub(super) struct TargetLookup {
+    pub(super) found: ResolvedTarget,
+    has_parts: bool,
+    waiting: VecDeque<String>,
+    under_way: JoinSet<(String, io::Result<Vec<SocketAddr>>)>,
+    has_begun: bool,
+}
+
+impl TargetLookup {
+    fn add(&mut self, host: Result<String, String>) {
+        match host.map(|host| host.parse().map_err(|_| host)) {
+            Ok(Ok(addr)) => self.found.addrs.push(addr),
+            Ok(Err(name)) => self.waiting.push_back(name),
+            Err(failure) => self.found.failures.push(failure),
         }
     }
-    found
+
+    /// Waits for the next result, but for none if the plain addresses are news. Returns whether more will follow.
+    pub(super) async fn advance(&mut self) -> bool {
+        while self.under_way.len() < LOOKUPS_AT_ONCE
+            && let Some(host) = self.waiting.pop_front()
+        {
+            self.under_way.spawn(async move {
+                let found = look_up(&host).await;
+                (host, found)
+            });
+        }
+        if std::mem::replace(&mut self.has_begun, true) {
+            match self.under_way.join_next().await.and_then(Result::ok) {
+                Some((_, Ok(addrs))) => self.found.addrs.extend(addrs),
+                Some((host, Err(error))) if self.has_parts => self.found.failures.push(format!("{host:?}: {error}")),
+                Some((_, Err(error))) => self.found.failures.push(error.to_string()),
+                None => {}
+            }
+        }
+        self.found.addrs.truncate(TARGET_ADDRS_MAX);
+        self.found.addrs.len() < TARGET_ADDRS_MAX && self.under_way.len() + self.waiting.len() > 0
+    }
+}
+
+/// The hosts in the lines of a list. A line that is wrong costs only itself.
+fn listed(text: &str) -> Vec<Result<String, String>> {
+    let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default().trim());
+    // Only hosts are allowed, because a list that names other lists could name itself.
+    let host = |line: &str| match line.parse() {
+        Ok(Target::Host(host)) => Ok(host),
+        Ok(_) => Err(format!("{line:?}: a list holds only HOST:PORT")),
+        Err(error) => Err(format!("{line:?}: {error}")),
+    };
+    lines.filter(|line| !line.is_empty()).map(host).collect()
 }
 
 /// Runs a command without a shell and returns its output.

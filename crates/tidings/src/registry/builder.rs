@@ -12,7 +12,7 @@ use crate::NODE_LOG;
 use crate::driver::join_diagnosis::JoinDiagnosis;
 use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError, WatchedLoop};
 use crate::identity::{IdentityChoice, IdentityError};
-use crate::net::advertise::Advertise;
+use crate::net::advertise::{Advertise, AdvertiseError};
 use crate::net::target::{Target, TargetError};
 use crate::store::recorder::RecordPlan;
 use crate::trust::keys::{ClusterKey, Keyring};
@@ -88,6 +88,7 @@ impl Builder {
             name: Arc::from(name),
             zone: Arc::from(""),
             bind: SocketAddr::from(([127, 0, 0, 1], 0)),
+            takes_program_port: false,
             advertise: Advertise::Auto,
             join: Vec::new(),
             has_named_targets: false,
@@ -131,6 +132,13 @@ impl Builder {
     /// port.
     pub fn advertise(mut self, addr: SocketAddr) -> Self {
         self.plan.advertise = Advertise::Addr(addr);
+        self
+    }
+
+    /// With a key, lets port 0 mean one of the ports for programs, which one rule of a firewall can open.
+    #[doc(hidden)]
+    pub const fn program_port(mut self, takes_one: bool) -> Self {
+        self.plan.takes_program_port = takes_one;
         self
     }
 
@@ -377,6 +385,7 @@ impl Builder {
         if self.chooses_bind {
             let may_reach_out = self.plan.trust.has_secret() || self.is_insecure;
             self.plan.bind = choose_bind(join, may_reach_out)?;
+            self.plan.takes_program_port = true;
         }
         self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind, self.plan.trust.has_secret());
         self.plan.tuning = self.protocol.resolve().map_err(|error| StartError::Tuning(error.into()))?;
@@ -414,7 +423,11 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
         false => Err(StartError::NotLoopback { what, addr }),
     };
     check_reach("bind", plan.bind)?;
-    if plan.advertise != Advertise::Auto {
+    if let Some((name, _)) = plan.advertise.name() {
+        if !is_open {
+            return Err(DriverStartError::Advertise(AdvertiseError::NameWithoutKey(name)).into());
+        }
+    } else if plan.advertise != Advertise::Auto {
         check_reach("advertise", plan.advertise.resolve(plan.bind).map_err(DriverStartError::Advertise)?)?;
     }
     if join.len() > JOIN_MAX {

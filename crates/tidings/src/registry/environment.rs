@@ -42,7 +42,7 @@ impl Builder {
     /// | `TIDINGS_NAME` | the names of the program and the machine, and a random number |
     /// | `TIDINGS_KEY_FILE`, `TIDINGS_KEY` | no key, so only members on this machine |
     /// | `TIDINGS_IDENTITY` | no [identity](Self::identity); one takes the place of a key |
-    /// | `TIDINGS_BIND` | a free port: on loopback without a key, and on all addresses with one |
+    /// | `TIDINGS_BIND` | without a key, a free port on loopback; with one, a port of 7950 to 7999 on all addresses |
     /// | `TIDINGS_JOIN` | the member at `127.0.0.1:7900`, unless `TIDINGS_BIND` is set |
     ///
     /// If no member runs at that default address, this one starts alone after a second, and keeps trying. To have

@@ -88,7 +88,9 @@ impl fmt::Display for ExclusionReason {
         match self {
             Self::Out(UnhealthyReason::Status(status)) => write!(f, "it is {status}"),
             Self::Out(UnhealthyReason::Member(state)) => write!(f, "its member is {state}"),
-            Self::Out(UnhealthyReason::Loopback) => f.write_str("it is on the loopback address of another machine"),
+            Self::Out(UnhealthyReason::Loopback) => {
+                f.write_str("it is on the loopback address of another machine or behind its bridge")
+            }
             Self::Out(_) => f.write_str("it is not healthy"),
             Self::NotSelected(miss) => miss.fmt(f),
         }

@@ -145,7 +145,8 @@ pub(crate) fn interface() -> LocalAddress {
         reach: InterfaceReach::OtherMachines,
         is_temporary: false,
         has_default_route: true,
-        leads_to_members: true,
+        leads_to_seeds: true,
+        leads_to_answer: true,
     }
 }
 

@@ -12,7 +12,7 @@ use super::saved_owners::{SavedOwner, SavedViewFilter, read_owners};
 use super::saved_rules::read_rules;
 use super::state_file::{mend, restrict};
 use super::view_file::{SavedMember, VIEW_FILE, ViewFileContent};
-use crate::host::interfaces;
+use crate::host::interfaces::{self, bridges_beside};
 use tidings_core::effect::{Event, Report};
 use tidings_core::identity::AccessRules;
 use tidings_core::membership::NodeId;
@@ -67,7 +67,9 @@ impl SavedView {
         }
         let mut view = View::new();
         view.keep_all(KeepReason::Saved);
-        view.set_own_machine(own.map(|ip| OwnMachine::new(ip, interfaces::ips)).unwrap_or_default());
+        view.set_own_machine(
+            own.map(|ip| OwnMachine::new(ip, interfaces::ips).with_bridges(bridges_beside(ip))).unwrap_or_default(),
+        );
         let mut count = 0;
         for (owner, SavedMember { member, instances }) in content.members {
             view.apply(&Event::MemberUp(member));

@@ -9,7 +9,7 @@ use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::keys::missing_keys_notice;
 use crate::commands::settings::ProtocolValues;
 use crate::commands::show::member_state;
-use crate::commands::troubles::{address_trouble, size_trouble};
+use crate::commands::troubles::{address_trouble, network_trouble, size_trouble};
 use crate::commands::versions::{self, OLDEST_SUPPORTED};
 use tidings_agent_runtime::v2::{AgreementJson, KeysJson, MembersJson, RttsJson};
 
@@ -82,6 +82,10 @@ pub(super) fn about_faults(report: &mut DoctorReport, members: &MembersJson) {
 pub(super) fn about_troubles(report: &mut DoctorReport, members: &MembersJson) {
     for trouble in members.members.iter().filter_map(address_trouble).take(NAMED_MAX) {
         report.say(Grade::Wrong, "advertise", trouble.found, trouble.next);
+    }
+    let own = members.members.iter().find(|member| member.is_self);
+    for trouble in members.members.iter().filter_map(|member| network_trouble(own?, member)).take(NAMED_MAX) {
+        report.say(Grade::Warn, "advertise", trouble.found, trouble.next);
     }
     for trouble in members.members.iter().filter_map(size_trouble).take(NAMED_MAX) {
         report.has_large_records = true;

@@ -142,6 +142,17 @@ fn no_key_is_wrong_only_where_others_can_reach_the_port() {
 }
 
 #[test]
+fn two_members_without_a_common_network_are_named() {
+    let members = list(&[
+        json!({ "member": "a", "addr": "10.0.0.1:7900", "is_self": true }),
+        json!({ "member": "b", "addr": "[fd00::2]:7900", "state": "suspect", "is_self": false }),
+        json!({ "member": "c", "addr": "10.0.1.3:7900", "state": "suspect", "is_self": false }),
+    ]);
+    let told = "a at 10.0.0.1:7900 (private IPv4) does not reach b at [fd00::2]:7900 (IPv6)";
+    assert_eq!(found(|report| about_troubles(report, &members)), [("warn".to_owned(), told.to_owned())]);
+}
+
+#[test]
 fn a_full_table_of_members_is_reported_and_a_limit_that_only_delays_is_not() {
     let limits =
         |stats| found(|report| about_stats(report, &counters(stats))).into_iter().filter(|(grade, _)| grade != "ok");

@@ -447,7 +447,8 @@ impl Node {
         self.become_ready(out);
     }
 
-    pub(in crate::node) const fn joined_at(&self) -> Option<Time> {
+    /// When this member has fetched all records, or has given that up. It may become ready only later.
+    pub const fn joined_at(&self) -> Option<Time> {
         self.own.joining.joined_at
     }
 

@@ -17,13 +17,14 @@ use tidings_core::records::Key;
 use tidings_core::sorted_map::{SortedMap, SortedSet};
 use tidings_core::sources::{ImportChanges, SourceStatus};
 use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{OwnMachine, Sizes, StopReason, View};
+use tidings_core::view::{OwnBridges, OwnMachine, Sizes, StopReason, View};
 
 /// Collects events, and publishes them together.
 pub(super) struct EventPublisher {
     view: View,
     /// The advertised address that the view was last told of.
     own_ip: Option<IpAddr>,
+    bridges: OwnBridges,
     lifecycle: LifecycleLog,
     shared: Arc<SharedDriverState>,
     unpublished: Vec<Report>,
@@ -46,6 +47,7 @@ impl EventPublisher {
         Self {
             view,
             own_ip: None,
+            bridges: OwnBridges::default(),
             lifecycle: LifecycleLog::start(&shared),
             shared,
             unpublished: Vec::new(),
@@ -61,8 +63,13 @@ impl EventPublisher {
     /// Tells the view of the address that this member advertises.
     pub(super) fn set_own_ip(&mut self, ip: IpAddr) {
         if self.own_ip.replace(ip) != Some(ip) {
-            self.view.set_own_machine(OwnMachine::new(ip, interfaces::ips));
+            self.view.set_own_machine(OwnMachine::new(ip, interfaces::ips).with_bridges(self.bridges.clone()));
         }
+    }
+
+    /// The view learns of them with the next call of [`set_own_ip`](Self::set_own_ip).
+    pub(super) fn set_bridges(&mut self, bridges: OwnBridges) {
+        (self.bridges, self.own_ip) = (bridges, None);
     }
 
     /// The events that are not published yet.
@@ -252,7 +259,8 @@ fn log_sources(before: &[SourceStatus], after: Option<&[SourceStatus]>) {
         }
     }
     for source in before.iter().filter(|one| one.is_known && state_in(after, one.name.clone()).is_none()) {
-        tracing::warn!(target: NODE_LOG, "no member imports the source {} any more: its instances are gone", source.name);
+        tracing::warn!(target: NODE_LOG,
+            "no member imports the source {} any more: its instances are gone", source.name);
     }
 }
 

@@ -1,5 +1,5 @@
-//! The address that a member has chosen for itself. It is provisional, and is chosen again and again, until gossip from
-//! another machine has arrived there. A proven one stays for as long as the machine has it.
+//! The address that a member chooses for itself: the source address of its route to a member on another machine that
+//! has answered. It is settled once gossip of such a member arrives there, and then stays while the machine has it.
 
 #[cfg(test)]
 mod tests;
@@ -7,8 +7,7 @@ mod tests;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use super::address_ranking::AddressHints;
-use super::advertise::{Advertise, AdvertiseError};
+use super::advertise::{Advertise, AdvertiseError, rank_as_guess};
 use crate::NODE_LOG;
 use crate::host::interfaces::{self, InterfaceReach, LocalAddress};
 use crate::host::machine::DEFAULT_GOSSIP;
@@ -16,28 +15,13 @@ use crate::store::data_dir::SavedAddress;
 use tidings_core::membership::MemberState;
 use tidings_core::time::Time;
 use tidings_core::view::Members;
-use tidings_core::wire::DatagramKind;
 
 /// How often the machine's addresses are listed.
-const ADDRESS_CHANGED_CHECK_EVERY: Duration = Duration::from_secs(3);
+pub(crate) const ADDRESS_CHANGED_CHECK_EVERY: Duration = Duration::from_secs(3);
 
 /// How often it is checked that the advertised address still exists on this machine. The check is cheap, and the other
 /// members should learn a new address before they find the old one unreachable.
 pub(crate) const ADDRESS_GONE_CHECK_EVERY: Duration = Duration::from_millis(300);
-
-/// After a join at another address, one that is more than a guess has this long to be proven.
-const PROOF_WITHIN: Duration = Duration::from_secs(2);
-
-/// Limit on the lost addresses to which a member would return. The oldest is dropped first.
-const PROVEN_MAX: usize = 16;
-
-/// A datagram of a member of this cluster, with its two ends.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct DatagramArrival {
-    pub(crate) kind: DatagramKind,
-    pub(crate) from: IpAddr,
-    pub(crate) at: IpAddr,
-}
 
 /// The advertised address, and what decides the next one.
 #[derive(Debug)]
@@ -45,19 +29,16 @@ pub(crate) struct OwnAddress {
     how: Advertise,
     bound: SocketAddr,
     current: IpAddr,
-    /// Whether the present address led to other machines when it was last seen.
-    led_outside: bool,
-    /// The oldest first. All but the last were lost.
-    proven: Vec<IpAddr>,
-    /// The addresses that were there beside a proven one. They do not replace it while it is away.
-    bystanders: Vec<IpAddr>,
-    hints: AddressHints,
-    /// A join at another address, which counts at this time.
-    waiting_join: Option<(IpAddr, Time)>,
+    /// The settled address, or else the first guess that leads to other machines.
+    kept: Option<IpAddr>,
+    is_settled: bool,
+    /// The interface on which this start has last seen `kept`.
+    kept_interface: Option<u32>,
+    /// The last members on other machines that have answered over IPv4, and over IPv6.
+    answered: [Option<IpAddr>; 2],
+    /// What the agent of this machine advertises. Members know their machine by that.
+    agent: Option<IpAddr>,
     seeds: Vec<SocketAddr>,
-    /// The saved members, and the first container that has joined.
-    other_members: Vec<IpAddr>,
-    has_guest: bool,
     listed: Vec<LocalAddress>,
     listed_at: Time,
     is_lost: bool,
@@ -73,51 +54,43 @@ impl OwnAddress {
         bound: SocketAddr,
         saved: SavedAddress,
         seeds: &[SocketAddr],
-        saved_members: &[SocketAddr],
     ) -> Result<Self, AdvertiseError> {
-        let mut own = Self::new(how, bound, saved);
-        own.seeds = seeds.to_vec();
-        own.other_members = saved_members.iter().map(SocketAddr::ip).collect();
+        let mut own = Self { seeds: seeds.to_vec(), ..Self::new(how, bound, saved) };
         own.list(Time::ZERO)?;
         own.choose();
-        if own.present().is_none() && own.how != Advertise::Auto {
+        if own.find(own.current).is_none() && own.how != Advertise::Auto {
             return Err(AdvertiseError::none_of(&own.listed));
         }
         Ok(own)
     }
 
     fn new(how: Advertise, bound: SocketAddr, saved: SavedAddress) -> Self {
-        let preferred = saved.preferred.map(|addr| addr.ip());
         Self {
             how,
             bound,
-            current: Ipv4Addr::UNSPECIFIED.into(),
-            led_outside: false,
-            proven: preferred.filter(|_| saved.is_proven).into_iter().collect(),
-            bystanders: Vec::new(),
-            hints: AddressHints { inherited: preferred.filter(|_| !saved.is_proven), ..AddressHints::default() },
-            waiting_join: None,
+            current: Ipv4Addr::LOCALHOST.into(),
+            kept: saved.preferred.or(saved.provisional).map(|addr| addr.ip()),
+            is_settled: saved.preferred.is_some(),
+            kept_interface: None,
+            answered: [None; 2],
+            agent: None,
             seeds: Vec::new(),
-            other_members: Vec::new(),
-            has_guest: false,
             listed: Vec::new(),
             listed_at: Time::ZERO,
             is_lost: false,
         }
     }
 
-    pub(crate) fn advertised(&self) -> SocketAddr {
-        let ip = if self.current.is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { self.current };
-        SocketAddr::new(ip, self.bound.port())
+    pub(crate) const fn advertised(&self) -> SocketAddr {
+        SocketAddr::new(self.current, self.bound.port())
     }
 
     pub(crate) fn is_provisional(&self) -> bool {
-        self.proven.last() != Some(&self.current)
+        !self.is_settled || self.kept != Some(self.current) || self.is_lost || self.is_only_local()
     }
 
     pub(crate) fn warn_if_only_local(&self) {
-        let is_only_local = self.present().is_none_or(|one| one.reach == InterfaceReach::OwnGuests);
-        if is_only_local && self.how == Advertise::Auto && self.is_provisional() && self.hints.agent.is_none() {
+        if self.is_only_local() && self.how == Advertise::Auto && self.agent.is_none() {
             tracing::warn!(target: NODE_LOG, "this member advertises {}, which other machines may not reach; it takes \
                 a better address as soon as the machine has one", self.advertised());
         }
@@ -128,13 +101,11 @@ impl OwnAddress {
         self.is_provisional() && self.how.choices(&self.listed, self.bound.ip()).len() > 1
     }
 
-    /// What the next start needs. A provisional address replaces none that it would prefer.
+    /// What the next start needs.
     pub(crate) fn to_save(&self) -> SavedAddress {
-        let with_port = |ip| SocketAddr::new(ip, self.bound.port());
-        let preferred = self.proven.last().copied().or(self.hints.inherited).map(with_port);
+        let preferred = self.kept.filter(|_| self.is_settled).map(|ip| SocketAddr::new(ip, self.bound.port()));
         let provisional = Some(self.advertised()).filter(|addr| Some(*addr) != preferred);
-        let is_proven = !self.proven.is_empty() && !matches!(self.how, Advertise::Interface(_));
-        SavedAddress { preferred, is_proven, provisional }
+        SavedAddress { preferred, is_proven: self.is_settled, provisional }
     }
 
     /// Where the machine's agent may listen: at a seed on this machine, or at the default port.
@@ -146,19 +117,13 @@ impl OwnAddress {
 
     /// Returns whether this member may advertise that address too.
     pub(super) fn take_address_of_agent(&mut self, ip: IpAddr) -> bool {
-        let fits = self.how.choices(&self.listed, self.bound.ip()).iter().any(|one| one.ip == ip);
-        if fits {
-            self.hints.agent = Some(ip);
-            self.choose();
-        }
-        fits
+        self.agent = Some(ip);
+        self.choose();
+        self.current == ip
     }
 
-    pub(crate) fn set_seeds(&mut self, now: Time, seeds: &[SocketAddr]) {
-        if self.seeds != seeds {
-            self.seeds = seeds.to_vec();
-            self.refresh(now);
-        }
+    pub(crate) fn set_seeds(&mut self, seeds: &[SocketAddr]) {
+        self.seeds = seeds.to_vec();
     }
 
     /// Follows the machine's addresses and its agent. Call it every [`ADDRESS_GONE_CHECK_EVERY`].
@@ -168,65 +133,29 @@ impl OwnAddress {
             self.refresh(now);
         }
         if self.is_in_doubt() {
-            self.hints.agent = self.address_of_agent(members).or(self.hints.agent);
-            self.take_waiting_join(now);
+            self.agent = self.address_of_agent(members);
             self.choose();
         }
     }
 
-    /// Call this for a provisional address, before the node answers the datagram with that address.
-    pub(crate) fn note_arrival(&mut self, now: Time, arrival: DatagramArrival) {
-        if !self.is_local(arrival.at) && now.since(self.listed_at) >= ADDRESS_GONE_CHECK_EVERY {
-            self.refresh(now);
-        }
-        if arrival.kind != DatagramKind::Hello || self.is_local(arrival.from) {
+    /// Notes a datagram of this cluster, before the node answers it with a provisional address.
+    pub(crate) fn note_sender(&mut self, now: Time, from: IpAddr) {
+        // A guest may be a machine on the network of a bridge whose uplink looks like a container's.
+        if self.is_local(from) || (self.is_guest(from) && !self.is_only_local()) {
             return;
         }
-        if !self.is_guest(arrival.from) {
-            self.note_join(now, arrival.at);
-        } else if !std::mem::replace(&mut self.has_guest, true) {
-            // It may be a machine on the network of a bridge whose uplink looks like a container's.
-            self.other_members.insert(0, arrival.from);
+        let is_new = self.answered[usize::from(from.is_ipv6())].replace(from) != Some(from);
+        if is_new || now.since(self.listed_at) >= ADDRESS_GONE_CHECK_EVERY {
             self.refresh(now);
         }
     }
 
-    /// Call this when the node has accepted the datagram. Only gossip proves an address, because only gossip is sent to
-    /// the advertised one.
-    pub(crate) fn note_accepted(&mut self, DatagramArrival { kind, from, at }: DatagramArrival) {
-        if kind == DatagramKind::Gossip && at == self.current && !self.is_local(from) && !self.is_guest(from) {
-            self.prove();
-        }
-    }
-
-    fn prove(&mut self) {
-        if self.is_provisional() {
-            self.proven.push(self.current);
-            self.proven.drain(..self.proven.len().saturating_sub(PROVEN_MAX));
-            (self.hints, self.waiting_join) = Default::default();
-            self.note_bystanders(true);
-        }
-    }
-
-    fn note_join(&mut self, now: Time, at: IpAddr) {
-        let choices = self.how.choices(&self.listed, self.bound.ip());
-        // All backends of a balancer may have its address, on an interface that leads nowhere.
-        let is_stable =
-            choices.iter().any(|one| one.ip == at && !one.is_temporary && one.reach != InterfaceReach::Nowhere);
-        // A further address in the same subnet reaches no more machines, and may be a virtual one that moves on.
-        if !is_stable || self.present().is_some_and(|one| one.has_in_subnet(at) && !one.is_temporary) {
-            return;
-        }
-        let is_guess = self.present().is_none_or(|one| self.hints.is_guess(one));
-        let counts_at = self.waiting_join.map_or(now + PROOF_WITHIN, |(_, counts_at)| counts_at);
-        self.waiting_join = Some((at, if is_guess { now } else { counts_at }));
-        self.take_waiting_join(now);
-        self.choose();
-    }
-
-    fn take_waiting_join(&mut self, now: Time) {
-        if let Some((at, _)) = self.waiting_join.take_if(|(_, counts_at)| *counts_at <= now) {
-            self.hints.joined = Some(at);
+    /// Notes gossip that the node has accepted. Only gossip is sent to the advertised address.
+    pub(crate) fn note_gossip(&mut self, from: IpAddr, at: IpAddr) {
+        if at == self.current && !self.is_local(from) && !self.is_guest(from) {
+            (self.kept, self.is_settled) = (Some(at), true);
+            (self.answered, self.agent) = Default::default();
+            self.choose();
         }
     }
 
@@ -234,8 +163,8 @@ impl OwnAddress {
     fn address_of_agent(&self, members: &Members) -> Option<IpAddr> {
         let order = |port: u16| (port != DEFAULT_GOSSIP.port(), port);
         let mut ports: Vec<_> = self.possible_agents().iter().map(SocketAddr::port).collect();
-        ports.retain(|port| order(*port) < order(self.bound.port()) || !self.led_outside);
-        let is_here = |ip| self.find(ip).is_some_and(|one| one.reach != InterfaceReach::OwnGuests && !ip.is_loopback());
+        ports.retain(|port| order(*port) < order(self.bound.port()) || self.is_only_local());
+        let is_here = |ip| self.find(ip).is_some_and(LocalAddress::may_lead_outside);
         let reachable = members.iter().filter(|member| member.state == MemberState::Reachable);
         let agents =
             reachable.map(|member| member.peer.addr).filter(|at| ports.contains(&at.port()) && is_here(at.ip()));
@@ -246,66 +175,67 @@ impl OwnAddress {
         let listed = self.list(now);
         self.choose();
         let was_lost = self.is_lost;
-        self.is_lost = listed.is_err() || (self.present().is_none() && !self.current.is_unspecified());
+        self.is_lost = listed.is_err() || !self.is_local(self.current);
         if self.is_lost && !was_lost {
             let why = listed.err().map_or("this machine has lost it".to_owned(), |error| error.to_string());
             tracing::warn!(target: NODE_LOG,
-                "the advertised address {} stays until it is back or a new one appears: {why}", self.current);
+                "the advertised address {} stays until it is back or a member reaches another: {why}", self.current);
         }
     }
 
     fn list(&mut self, now: Time) -> Result<(), AdvertiseError> {
         self.listed_at = now;
         self.listed = interfaces::addresses()?;
-        if self.proven != [self.current] || self.present().is_none() {
-            let members = self.seeds.iter().map(SocketAddr::ip).chain(self.other_members.iter().copied());
-            interfaces::add_facts(&mut self.listed, &members.collect::<Vec<_>>());
-        }
+        let answered: Vec<_> = self.answered.into_iter().flatten().collect();
+        interfaces::add_facts(&mut self.listed, &self.seeds.iter().map(SocketAddr::ip).collect::<Vec<_>>(), &answered);
         Ok(())
     }
 
-    /// Takes the oldest proven address that the machine has, or else the best provisional one.
     fn choose(&mut self) {
-        let fits = |ip: &IpAddr| self.find(*ip).is_some_and(|one| self.how.fits(one, self.bound.ip()));
-        if let Some(index) = self.proven.iter().position(fits) {
-            let is_new = std::mem::replace(&mut self.current, self.proven[index]) != self.current;
-            self.proven.truncate(index + 1);
-            self.led_outside = true;
-            self.note_bystanders(is_new);
-        } else if let Some((ip, reach)) = self.best_provisional().map(|one| (one.ip, one.reach)) {
-            (self.current, self.led_outside) = (ip, reach == InterfaceReach::OtherMachines);
-            if matches!(self.how, Advertise::Interface(_)) {
-                self.prove();
-            }
-        }
-    }
-
-    fn best_provisional(&self) -> Option<&LocalAddress> {
         let mut choices = self.how.choices(&self.listed, self.bound.ip());
         // An operator who names an interface or a network allows each of its addresses.
-        if self.how == Advertise::Auto {
-            let is_away = self.led_outside && self.present().is_none();
-            choices.retain(|one| !self.bystanders.contains(&one.ip) || Some(one.ip) == self.hints.joined);
-            choices.retain(|one| !is_away || one.reach == InterfaceReach::OtherMachines);
+        if self.how == Advertise::Auto && self.kept_interface.is_some() {
+            choices
+                .retain(|one| self.kept.is_some_and(|kept| self.find(kept).is_some() || self.may_replace(kept, one)));
         }
-        self.hints.best(&choices)
+        let Some(best) = choices.into_iter().min_by_key(|one| (self.rank(one), rank_as_guess(one))) else { return };
+        let is_first_guess = !self.is_settled && self.kept_interface.is_none();
+        if self.kept == Some(best.ip) || (is_first_guess && best.reach == InterfaceReach::OtherMachines) {
+            (self.kept, self.kept_interface) = (Some(best.ip), best.may_lead_outside().then_some(best.index));
+        }
+        self.current = best.ip;
     }
 
-    /// An address that appears later on the interface of the proven one is no bystander: it may be about to replace it.
-    fn note_bystanders(&mut self, is_newly_proven: bool) {
-        let interface = self.present().map(|one| one.index);
-        let was_there = |one: &LocalAddress| is_newly_proven || self.bystanders.contains(&one.ip);
-        let others = self.listed.iter().filter(|one| one.ip != self.current);
-        self.bystanders =
-            others.filter(|one| Some(one.index) != interface || was_there(one)).map(|one| one.ip).collect();
+    /// A new address on the same interface needs no answer, or each new lease would get this member reported. The
+    /// family stays, because members that have only the old one could not follow.
+    fn may_replace(&self, lost: IpAddr, other: &LocalAddress) -> bool {
+        let is_reached = other.leads_to_answer || Some(other.ip) == self.agent || other.ip == self.current;
+        let is_successor = is_reached || Some(other.index) == self.kept_interface;
+        other.may_lead_outside() && (!self.is_settled || (is_successor && other.ip.is_ipv4() == lost.is_ipv4()))
+    }
+
+    /// The lowest wins.
+    fn rank(&self, one: &LocalAddress) -> [bool; 8] {
+        let is_kept = Some(one.ip) == self.kept;
+        [
+            !(is_kept && self.is_settled && one.may_lead_outside() && !one.is_temporary),
+            Some(one.ip) != self.agent,
+            !one.may_lead_outside(),
+            one.is_temporary,
+            !one.leads_to_answer,
+            one.leads_to_answer && one.ip.is_ipv6(),
+            !is_kept,
+            one.ip != self.current || one.reach != InterfaceReach::OtherMachines,
+        ]
     }
 
     fn find(&self, ip: IpAddr) -> Option<&LocalAddress> {
         self.listed.iter().find(|one| one.ip == ip)
     }
 
-    fn present(&self) -> Option<&LocalAddress> {
-        self.find(self.current)
+    /// Whether the present address is loopback or that of a bridge.
+    fn is_only_local(&self) -> bool {
+        self.current.is_loopback() || self.find(self.current).is_some_and(|one| !one.may_lead_outside())
     }
 
     fn is_local(&self, ip: IpAddr) -> bool {

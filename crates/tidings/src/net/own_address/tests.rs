@@ -5,12 +5,16 @@ use super::*;
 const PUBLIC: &str = "198.51.100.1";
 const PRIVATE: &str = "10.0.0.1";
 const BRIDGE: &str = "172.17.0.1";
+const SIX: &str = "fd00::1";
 
 fn ip(text: &str) -> IpAddr {
     text.parse().unwrap()
 }
 
-fn address(text: &str, index: u32) -> LocalAddress {
+/// Addresses with the same first number share an interface. A star marks the route to a member that has answered.
+fn address(marked: &str) -> LocalAddress {
+    let text = marked.trim_end_matches('*');
+    let index = text.split('.').next().unwrap().parse().unwrap_or(10);
     LocalAddress {
         interface: format!("if{index}"),
         index,
@@ -19,123 +23,98 @@ fn address(text: &str, index: u32) -> LocalAddress {
         reach: if text == BRIDGE { InterfaceReach::OwnGuests } else { InterfaceReach::OtherMachines },
         is_temporary: false,
         has_default_route: text == PUBLIC,
-        leads_to_members: false,
+        leads_to_seeds: false,
+        leads_to_answer: text != marked,
     }
 }
 
-fn machine(all: &[&str]) -> Vec<LocalAddress> {
-    all.iter().map(|text| address(text, text.split('.').next().unwrap().parse().unwrap())).collect()
-}
-
-fn saved(address: &str, is_proven: bool) -> SavedAddress {
-    SavedAddress { preferred: Some((ip(address), 7900).into()), is_proven, provisional: None }
+fn settled_at(address: &str) -> SavedAddress {
+    SavedAddress { preferred: Some((ip(address), 7900).into()), is_proven: true, provisional: None }
 }
 
 impl OwnAddress {
-    fn on(listed: Vec<LocalAddress>, saved: SavedAddress) -> Self {
-        let mut own = Self::new(Advertise::Auto, "[::]:7900".parse().unwrap(), saved);
-        own.finds(listed);
-        own
+    fn with(saved: SavedAddress) -> Self {
+        Self::new(Advertise::Auto, "[::]:7900".parse().unwrap(), saved)
     }
 
-    fn finds(&mut self, listed: Vec<LocalAddress>) -> String {
-        self.listed = listed;
-        self.choose();
-        self.advertised().ip().to_string()
-    }
-
-    fn gets(&mut self, kind: DatagramKind, from: &str, at: &str) -> String {
-        let arrival = DatagramArrival { kind, from: ip(from), at: ip(at) };
-        self.note_arrival(Time::ZERO, arrival);
-        self.note_accepted(arrival);
-        self.advertised().ip().to_string()
+    /// The advertised address after each of these listings, whose addresses are separated by spaces.
+    fn follows<const N: usize>(&mut self, listings: [&str; N]) -> [String; N] {
+        listings.map(|listing| {
+            self.listed = listing.split_whitespace().map(address).collect();
+            self.choose();
+            self.current.to_string()
+        })
     }
 }
 
 #[test]
-fn a_provisional_address_follows_a_network_that_comes_up_late() {
-    let mut own = OwnAddress::on(Vec::new(), SavedAddress::default());
-    let listings: [&[_]; 5] = [&[], &[BRIDGE], &[BRIDGE, PUBLIC], &[BRIDGE, PUBLIC, PRIVATE], &[BRIDGE]];
-    assert_eq!(listings.map(|all| own.finds(machine(all))), ["127.0.0.1", BRIDGE, PUBLIC, PRIVATE, PRIVATE]);
+fn the_first_guess_stays_unless_it_is_loopback_or_a_bridge() {
+    let mut own = OwnAddress::with(SavedAddress::default());
+    let listings = ["", "172.17.0.1", "172.17.0.1 198.51.100.1", "172.17.0.1 198.51.100.1 10.0.0.1", "172.17.0.1"];
+    assert_eq!(own.follows(listings), ["127.0.0.1", BRIDGE, PUBLIC, PUBLIC, PUBLIC]);
     assert_eq!(own.to_save().preferred, None);
 }
 
 #[test]
-fn only_gossip_from_another_machine_proves_an_address() {
-    let mut own = OwnAddress::on(machine(&[BRIDGE, PUBLIC]), SavedAddress::default());
-    own.gets(DatagramKind::Gossip, "172.17.0.2", PUBLIC);
-    own.gets(DatagramKind::Gossip, PUBLIC, PUBLIC);
-    own.gets(DatagramKind::Gossip, "203.0.113.1", BRIDGE);
-    own.gets(DatagramKind::HelloBack, "203.0.113.1", PUBLIC);
-    own.gets(DatagramKind::Hello, "203.0.113.1", PUBLIC);
+fn a_restart_keeps_the_guess() {
+    let saved = SavedAddress { provisional: Some((ip(PUBLIC), 7900).into()), ..SavedAddress::default() };
+    assert_eq!(OwnAddress::with(saved).follows(["10.0.0.1 198.51.100.1"]), [PUBLIC]);
+}
+
+#[test]
+fn the_route_to_a_member_that_has_answered_wins_and_ipv4_comes_first() {
+    let mut own = OwnAddress::with(SavedAddress::default());
+    let listings =
+        ["10.0.0.1 198.51.100.1 fd00::1", "10.0.0.1 198.51.100.1 fd00::1*", "10.0.0.1 198.51.100.1* fd00::1*"];
+    assert_eq!(own.follows(listings), [PRIVATE, SIX, PUBLIC]);
+}
+
+#[test]
+fn only_gossip_from_another_machine_settles_an_address() {
+    let mut own = OwnAddress::with(SavedAddress::default());
+    own.follows(["172.17.0.1 198.51.100.1"]);
+    for (from, at) in [("172.17.0.2", PUBLIC), (PUBLIC, PUBLIC), ("203.0.113.1", BRIDGE)] {
+        own.note_gossip(ip(from), ip(at));
+    }
     assert!(own.is_provisional());
-    own.gets(DatagramKind::Gossip, "203.0.113.1", PUBLIC);
-    assert_eq!(own.to_save(), saved(PUBLIC, true));
+    own.note_gossip(ip("203.0.113.1"), ip(PUBLIC));
+    assert_eq!(own.to_save(), settled_at(PUBLIC));
+    assert_eq!(own.follows(["198.51.100.1 10.0.0.1*"]), [PUBLIC]);
 }
 
 #[test]
-fn a_guess_gives_way_to_the_address_at_which_another_machine_joins() {
-    let mut own = OwnAddress::on(machine(&[PRIVATE, PUBLIC, "10.0.0.200"]), SavedAddress::default());
-    assert_eq!(own.gets(DatagramKind::Hello, "10.0.0.2", "10.0.0.200"), PRIVATE);
-    assert_eq!(own.gets(DatagramKind::Hello, "203.0.113.1", PUBLIC), PUBLIC);
-    assert_eq!(own.gets(DatagramKind::Hello, "10.0.0.2", PRIVATE), PUBLIC, "the first one has time for its proof");
+fn a_saved_bridge_gives_way() {
+    assert_eq!(OwnAddress::with(settled_at(BRIDGE)).follows(["172.17.0.1", "172.17.0.1 10.0.0.1"]), [BRIDGE, PRIVATE]);
 }
 
 #[test]
-fn an_inherited_address_has_time_to_be_proven() {
-    for (is_reached, expected) in [(true, PRIVATE), (false, PUBLIC)] {
-        let mut own = OwnAddress::on(machine(&[PUBLIC, PRIVATE]), saved(PRIVATE, false));
-        assert_eq!(own.gets(DatagramKind::Hello, "203.0.113.1", PUBLIC), PRIVATE);
-        if is_reached {
-            own.gets(DatagramKind::Gossip, "10.0.0.2", PRIVATE);
-        }
-        own.take_waiting_join(Time::ZERO + PROOF_WITHIN);
-        assert_eq!(own.finds(machine(&[PUBLIC, PRIVATE])), expected);
-    }
+fn a_start_without_its_settled_address_keeps_that_saved_and_returns_to_it() {
+    let mut own = OwnAddress::with(settled_at(PUBLIC));
+    own.follows(["10.0.0.1"]);
+    assert_eq!(own.to_save(), SavedAddress { provisional: Some((ip(PRIVATE), 7900).into()), ..settled_at(PUBLIC) });
+    assert_eq!(own.follows(["10.0.0.1 198.51.100.1"]), [PUBLIC]);
 }
 
 #[test]
-fn an_inherited_bridge_stays_only_if_all_members_are_behind_it() {
-    for (routes, expected) in [([false, false], PUBLIC), ([true, true], PUBLIC), ([true, false], BRIDGE)] {
-        let mut listed = machine(&[BRIDGE, PUBLIC]);
-        listed.iter_mut().zip(routes).for_each(|(one, leads)| one.leads_to_members = leads);
-        assert_eq!(OwnAddress::on(listed, saved(BRIDGE, false)).current, ip(expected));
-    }
+fn a_lost_address_gives_way_only_to_one_of_its_family_that_is_reached_or_on_its_interface() {
+    let mut own = OwnAddress::with(settled_at(PRIVATE));
+    let listings =
+        ["10.0.0.1 198.51.100.1", "198.51.100.1 172.17.0.1 fd00::1*", "198.51.100.1 10.0.0.7", "198.51.100.1*"];
+    assert_eq!(own.follows(listings), [PRIVATE, PRIVATE, "10.0.0.7", PUBLIC]);
 }
 
 #[test]
-fn a_start_without_its_proven_address_keeps_that_saved_and_returns_to_it() {
-    let mut own = OwnAddress::on(machine(&[BRIDGE]), saved(PUBLIC, true));
-    assert_eq!(own.to_save(), SavedAddress { provisional: Some((ip(BRIDGE), 7900).into()), ..saved(PUBLIC, true) });
-    assert_eq!(own.finds(machine(&[BRIDGE, PRIVATE, PUBLIC])), PUBLIC);
+fn a_temporary_address_is_not_kept() {
+    let mut own = OwnAddress::with(settled_at("fd00::9"));
+    own.listed = vec![LocalAddress { is_temporary: true, ..address("fd00::9*") }, address(SIX)];
+    own.choose();
+    assert_eq!(own.current, ip(SIX));
 }
 
 #[test]
-fn a_proven_address_that_is_away_gives_way_only_to_a_new_one_that_leads_outside() {
-    let mut own = OwnAddress::on(machine(&[PRIVATE, PUBLIC]), saved(PRIVATE, true));
-    let listings: [&[_]; 4] = [&[PUBLIC], &[PUBLIC, BRIDGE], &[PUBLIC, "10.0.0.7"], &[PUBLIC, "10.0.0.7", PRIVATE]];
-    assert_eq!(listings.map(|all| own.finds(machine(all))), [PRIVATE, PRIVATE, "10.0.0.7", PRIVATE]);
-}
-
-#[test]
-fn a_new_address_of_the_same_interface_replaces_the_old_one() {
-    let mut own = OwnAddress::on(machine(&[PRIVATE]), saved(PRIVATE, true));
-    let listings: [&[_]; 2] = [&[PRIVATE, "10.0.0.2"], &["10.0.0.2"]];
-    assert_eq!(listings.map(|all| own.finds(machine(all))), [PRIVATE, "10.0.0.2"]);
-}
-
-#[test]
-fn a_temporary_address_is_neither_inherited_nor_joined() {
-    let listed = vec![LocalAddress { is_temporary: true, ..address("fd00::9", 1) }, address("fd01::1", 1)];
-    let mut own = OwnAddress::on(listed, saved("fd00::9", false));
-    assert_eq!(own.gets(DatagramKind::Hello, "fd00::2", "fd00::9"), "fd01::1");
-}
-
-#[test]
-fn a_stated_interface_or_network_wins_over_a_proven_address() {
+fn a_stated_interface_or_network_wins_over_a_settled_address() {
     for how in ["iface:if172", "cidr:172.16.0.0/12"] {
-        let mut own = OwnAddress::new(how.parse().unwrap(), "0.0.0.0:7900".parse().unwrap(), saved(PUBLIC, true));
-        assert_eq!(own.finds(machine(&[PUBLIC, BRIDGE])), BRIDGE);
-        assert_eq!(own.gets(DatagramKind::Hello, "203.0.113.1", PUBLIC), BRIDGE);
+        let mut own = OwnAddress::new(how.parse().unwrap(), "0.0.0.0:7900".parse().unwrap(), settled_at(PUBLIC));
+        assert_eq!(own.follows(["198.51.100.1* 172.17.0.1"]), [BRIDGE]);
     }
 }
