@@ -22,6 +22,7 @@ mod unconfirmed;
 mod version_vectors;
 mod writes;
 
+use std::collections::BTreeSet;
 use std::ops::Deref;
 
 pub(crate) use details::with_override;
@@ -49,6 +50,8 @@ pub struct AgentLedger {
     publishing: publishing::Publishing,
     saving: saving::Saving,
     sessions: sessions::LocalSessions,
+    /// The ends of changes that another agent has missed, until their id is registered.
+    missed_ends: BTreeSet<StatementSlot>,
 }
 
 impl AgentLedger {
@@ -66,6 +69,7 @@ impl AgentLedger {
             publishing: publishing::Publishing::default(),
             saving: saving::Saving::default(),
             sessions: sessions::LocalSessions::default(),
+            missed_ends: BTreeSet::new(),
         };
         started.restore_statements(saved.unwrap_or_default());
         started
@@ -154,6 +158,7 @@ impl LedgerRole for AgentLedger {
     fn after_collection(&mut self, statement: &RankedStatement, was_ended: bool, ids: &[SharedId]) {
         self.note_unsaved(&statement.slot());
         self.unpublish(&statement.slot());
+        self.missed_ends.remove(&statement.slot());
         self.follow_collection(statement, was_ended);
         for id in ids {
             self.schedule_own_replicas(id);

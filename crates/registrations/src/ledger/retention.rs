@@ -32,6 +32,7 @@ impl AgentLedger {
         }
         self.choose_publication(slot);
         self.restate_after_clock_jump(slot);
+        self.restate_end_once_registered(slot);
     }
 
     /// The keepers publish all statements. Another agent publishes one only until the keepers have it.
@@ -61,6 +62,18 @@ impl AgentLedger {
         let is_overdue = self.ledger.clock.now() >= kept.learned_at + KEEPERS_FIRST;
         if kept.statement.claim.is_end_of_change() && published < kept.statement.rank && is_overdue {
             self.state(RankedStatement { rank: kept.statement.rank.edited(), ..kept.statement.clone() });
+            self.missed_ends.insert(slot.clone());
+        }
+    }
+
+    /// An agent at its limit keeps an old end only while its id is registered, so it may have dropped that one too.
+    fn restate_end_once_registered(&mut self, slot: &StatementSlot) {
+        if self.missed_ends.contains(slot) && self.ledger.current(&slot.subject).is_some() {
+            self.missed_ends.remove(slot);
+            let end = self.ledger.store.at(slot).map(|kept| &kept.statement).filter(|one| one.claim.is_end_of_change());
+            if let Some(end) = end {
+                self.state(RankedStatement { rank: end.rank.edited(), ..end.clone() });
+            }
         }
     }
 
