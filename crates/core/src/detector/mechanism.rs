@@ -1,5 +1,5 @@
-//! The mechanisms of failure detection, which the simulator leaves out one at a time. `docs/design/mechanisms.md` says what
-//! each does, and which scenario fails without it.
+//! The mechanisms of failure detection, which the simulator leaves out one at a time. `docs/design/mechanisms.md`
+//! says what each does, and which scenario fails without it.
 
 /// A sign that begins the detection, a procedure that probes or confirms, or a brake that delays a verdict or a return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -152,6 +152,8 @@ impl QuickChecks {
 
     /// Probes the silent member again, and asks the helpers to probe it. Returns `false` if they are too few.
     pub(super) fn ask(&mut self, now: Time, helpers: &[Peer], roster: &Roster, prober: &mut Prober) -> bool {
+        // Only a new answer in time allows another check.
+        self.near = None;
         let Some((mut check, probes)) = self.open.take().zip(probes_per_helper(helpers.len())) else { return false };
         let suspect = check.peer;
         let timeout = prober.settings.quick_timeout();

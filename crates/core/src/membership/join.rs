@@ -382,7 +382,7 @@ impl Contacts {
     fn ask_seeds(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
         let seeds: Vec<_> = self.seeds().collect();
         for addr in seeds {
-            // While no other member is reached, a new try is most urgent. An answer to an earlier question still counts.
+            // While no other member is reached, a new try is urgent. An answer to an earlier question still counts.
             self.ask_now(addr, now, rng);
         }
         self.seed_rounds += 1;
