@@ -711,7 +711,8 @@ impl Detector {
     /// Handles a probe whose sender holds this member as unreachable. A member that cannot send gets these too, and no
     /// news. So only another message ends an isolation, such as the answer to a probe.
     pub(crate) fn note_probe_for_lost(&mut self, now: Time, from: Peer) {
-        if self.connectivity().is_cut_off() && self.doubt_limit.take(now, from.id) {
+        let may_be_back = self.connectivity().is_cut_off() || self.suspicions.is_on_small_side();
+        if may_be_back && self.doubt_limit.take(now, from.id) {
             self.prober.send_ping(now, from, ProbePurpose::LinkCheck);
         }
     }
