@@ -339,6 +339,14 @@ impl Detector {
         successors.unreachable
     }
 
+    /// Notes a new status of a member. On the small side of a partition it may come from the other side,
+    /// so the next round begins at once.
+    pub(crate) fn bring_round_forward(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
+        if self.suspicions.is_on_small_side() && self.rounds.bring_forward(now, rng) {
+            self.heartbeats.expect_none();
+        }
+    }
+
     /// Postpones the next round while there is no other member to probe.
     pub(crate) fn postpone_round(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
         self.rounds.next_at = now + self.prober.settings.probe_interval.mul_f64(rng.random_range(0.0..1.0));
@@ -711,8 +719,7 @@ impl Detector {
     /// Handles a probe whose sender holds this member as unreachable. A member that cannot send gets these too, and no
     /// news. So only another message ends an isolation, such as the answer to a probe.
     pub(crate) fn note_probe_for_lost(&mut self, now: Time, from: Peer) {
-        let may_be_back = self.connectivity().is_cut_off() || self.suspicions.is_on_small_side();
-        if may_be_back && self.doubt_limit.take(now, from.id) {
+        if self.connectivity().is_cut_off() && self.doubt_limit.take(now, from.id) {
             self.prober.send_ping(now, from, ProbePurpose::LinkCheck);
         }
     }

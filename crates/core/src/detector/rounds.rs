@@ -1,5 +1,7 @@
 //! Probe rounds: when the next one begins, and which members it probes.
 
+use std::time::Duration;
+
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
@@ -16,6 +18,13 @@ use crate::time::Time;
 /// Limit on the successors on the ring that one round examines to find a reachable one.
 const SUCCESSORS_CHECKED_MAX: usize = 512;
 
+/// On a small side, a report makes the next probe round begin at once. This is the minimum time between two
+/// such rounds.
+const EARLY_ROUND_EVERY: Duration = Duration::from_millis(500);
+
+/// After a report that a member is unreachable, the next probe round begins at a random moment within this time.
+const EARLY_ROUND_WITHIN: Duration = Duration::from_millis(20);
+
 /// The schedule of the probe rounds.
 #[derive(Debug)]
 pub(super) struct Rounds {
@@ -23,19 +32,30 @@ pub(super) struct Rounds {
     pub(super) next_at: Time,
     /// Whether it probes all suspects, and not only a few.
     pub(super) probes_all_suspects: bool,
+    last_early: Option<Time>,
     /// Where the next round continues in the list of unreachable members that precede the successor on the ring.
     next_unreachable: usize,
 }
 
 impl Rounds {
     pub(super) const fn new(first_at: Time) -> Self {
-        Self { next_at: first_at, probes_all_suspects: false, next_unreachable: 0 }
+        Self { next_at: first_at, probes_all_suspects: false, last_early: None, next_unreachable: 0 }
     }
 
     /// Lets the next round begin at once, and probe all suspects, because a cut seems to be over.
     pub(super) const fn probe_all_suspects(&mut self, now: Time) {
         self.next_at = now;
         self.probes_all_suspects = true;
+    }
+
+    /// Lets the next round begin at once, unless that was done a moment ago. Returns whether it did.
+    pub(super) fn bring_forward(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) -> bool {
+        let is_allowed = self.last_early.is_none_or(|at| now.since(at) >= EARLY_ROUND_EVERY);
+        if is_allowed {
+            self.last_early = Some(now);
+            self.next_at = self.next_at.min(now + EARLY_ROUND_WITHIN.mul_f64(rng.random_range(0.0..1.0)));
+        }
+        is_allowed
     }
 
     /// Chooses a few of the unreachable members that precede the successor on the ring. The next call chooses others.

@@ -48,9 +48,7 @@ impl AgentLedger {
             LearnedFrom::Client | LearnedFrom::Disk => listings == 0,
             LearnedFrom::Replicas | LearnedFrom::OtherAgent => listings == 0 && has_waited,
         };
-        // An agent that has missed an end may have dropped the removal too.
-        let is_moot = self.ledger.is_ended_change(&kept.statement) && !self.missed_ends.contains(slot);
-        match is_its_turn && now < kept.needed_until && !is_moot {
+        match is_its_turn && now < kept.needed_until && !self.ledger.is_ended_change(&kept.statement) {
             true if !is_published => self.publishing.add(&kept.statement),
             false if is_published => self.unpublish(slot),
             _ => {}
@@ -70,11 +68,10 @@ impl AgentLedger {
 
     /// An agent at its limit keeps an old end only while its id is registered, so it may have dropped that one too.
     fn restate_end_once_registered(&mut self, slot: &StatementSlot) {
-        if self.missed_ends.contains(slot) && self.ledger.current(&slot.subject).is_some() {
-            let end = self.ledger.store.at(slot).map(|kept| &kept.statement).filter(|one| one.claim.is_end_of_change());
-            if let Some(end) = end {
-                self.state(RankedStatement { rank: end.rank.edited(), ..end.clone() });
-            }
+        let Some(kept) = self.ledger.store.at(slot).filter(|_| self.missed_ends.contains(slot)) else { return };
+        let is_overdue = self.ledger.clock.now() >= kept.learned_at + KEEPERS_FIRST;
+        if kept.statement.claim.is_end_of_change() && is_overdue && self.ledger.current(&slot.subject).is_some() {
+            self.state(RankedStatement { rank: kept.statement.rank.edited(), ..kept.statement.clone() });
             self.missed_ends.remove(slot);
         }
     }

@@ -459,6 +459,7 @@ impl Node {
             }
             Finding::Silent | Finding::Refused | Finding::Lossy => {
                 self.counters.members_unreachable += u64::from(was_reachable);
+                self.detector.bring_round_forward(now, &mut self.rng);
                 self.own.notices.note_lost(id);
                 match update.finding {
                     // If the host has refused a quorum of members, no refutation is to be expected.
@@ -469,6 +470,7 @@ impl Node {
             }
             Finding::Clear => {
                 self.counters.members_recovered += 1;
+                self.detector.bring_round_forward(now, &mut self.rng);
                 self.reports.schedule_state(now, id, now);
             }
         }

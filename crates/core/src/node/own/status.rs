@@ -143,6 +143,7 @@ impl Node {
     fn on_reported_unreachable(&mut self, now: Time) {
         self.counters.suspected += 1;
         self.detector.stalls.own.note_report(now);
+        self.detector.bring_round_forward(now, &mut self.rng);
         // A liar must not make this member take itself for slow.
         let is_lossy = self.own.status.status.finding == Finding::Lossy && !self.is_strict();
         if is_lossy || !self.detector.connectivity().is_steady(now) {
