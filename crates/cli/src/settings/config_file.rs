@@ -35,7 +35,7 @@ pub(crate) struct ConfigFile {
     pub(crate) values: BTreeMap<String, (Vec<String>, usize)>,
     /// The services. Their texts in `values` serve only to show and to compare them.
     pub(crate) services: Vec<ServiceDefinition>,
-    /// Whether `bind` is that of a program beside an agent, whose port nobody has stated.
+    /// Whether `bind` was derived from the agent's address, so that the program chooses its own port.
     pub(crate) takes_program_port: bool,
 }
 

@@ -53,7 +53,7 @@ impl AgentWrites {
     pub(super) fn note_machine(&self, instance: &mut Instance, cause: ReplicaCause, rights: &WriteRights) {
         let earlier = instance.meta.remove(Instance::MACHINE);
         let machine = match rights.client {
-            // A stand-in repeats behind the bridge of which machine the instance is.
+            // An instance behind a bridge names its machine, and a stand-in keeps that mark.
             _ if !instance.address.host.is_loopback() => earlier.filter(|_| cause == ReplicaCause::StandIn),
             _ if cause == ReplicaCause::StandIn => {
                 earlier.or_else(|| (!self.own.address().is_loopback()).then(Arc::default))
