@@ -36,7 +36,7 @@ pub enum ShownAs {
 pub enum LimitConcern {
     /// It does: something that a user wanted was refused or lost.
     Reported,
-    /// It does not: the work is only put off, or the one who asked is told.
+    /// It does not: the work is only put off, or the request gets an error.
     Harmless,
 }
 

@@ -216,7 +216,7 @@ impl Prober {
     }
 
     /// Notes that the remaining members answer this share of the probes. So the silence of the lost ones was no
-    /// packet loss, and the brakes that it has set are released.
+    /// packet loss, and the delays that it has caused end.
     pub(super) fn note_working_links(&mut self, now: Time, answered: f64) {
         self.answer_ratio = AnswerRatio::with_ratio(answered);
         self.failure_limit = TokenBucket::new(FAILURE_DATAGRAMS_PER_SECOND, FAILURE_DATAGRAMS_AT_ONCE, now);

@@ -18,11 +18,11 @@ use crate::time::Time;
 /// Limit on the successors on the ring that one round examines to find a reachable one.
 const SUCCESSORS_CHECKED_MAX: usize = 512;
 
-/// On a small side, a report makes the next probe round begin at once. This is the minimum time between two
-/// such rounds.
+/// On the small side of a partition, a new status of a member makes the next probe round begin at once. This is the
+/// minimum time between two such rounds.
 const EARLY_ROUND_EVERY: Duration = Duration::from_millis(500);
 
-/// After a report that a member is unreachable, the next probe round begins at a random moment within this time.
+/// Such a round begins at a random moment within this time.
 const EARLY_ROUND_WITHIN: Duration = Duration::from_millis(20);
 
 /// The schedule of the probe rounds.

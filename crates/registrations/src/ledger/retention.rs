@@ -66,7 +66,7 @@ impl AgentLedger {
         }
     }
 
-    /// An agent at its limit keeps an old end only while its id is registered, so it may have dropped that one too.
+    /// States a missed end once more when its id is registered. Until then, an agent at its limit drops it again.
     fn restate_end_once_registered(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.ledger.store.at(slot).filter(|_| self.missed_ends.contains(slot)) else { return };
         let is_overdue = self.ledger.clock.now() >= kept.learned_at + KEEPERS_FIRST;

@@ -47,7 +47,7 @@ async fn ask(config: ResolverConfig, options: ResolverOpts, name: &str) -> Resul
     Ok(records.iter().map(|record| format!("{}:{}", host_of(&record.target.to_ascii()), record.port)).collect())
 }
 
-/// The last dot keeps the search domains away. Some servers put an address in the place of the name, which has none.
+/// With the last dot, no search domain is added. Some servers put an address in the place of the name, which has none.
 fn host_of(target: &str) -> &str {
     target.strip_suffix('.').filter(|bare| bare.parse::<std::net::Ipv4Addr>().is_ok()).unwrap_or(target)
 }
