@@ -23,7 +23,7 @@ pub fn draw_varied(seed: u64) -> Scenario {
     // What a file demands beyond the promises holds only for its own times.
     scenario.expect.clear();
     scenario.timeline.retain(|step| step.get_ref().settle_within.is_none());
-    scenario.settle.within = SETTLE_WITHIN;
+    scenario.settle.within = scenario.settle.within.max(SETTLE_WITHIN);
     if rng.random_bool(0.5) {
         let other = draw(rng.random(), &FaultKind::ALL);
         scenario.topology.network = other.topology.network;

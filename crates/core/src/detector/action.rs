@@ -17,7 +17,7 @@ pub(crate) enum DetectorAction {
     ProbeHost(Peer),
     /// The member at this address has not answered. If it is a seed, send it a Hello, because it may have restarted.
     GreetIfSeed(SocketAddr),
-    /// Send a Hello, because a port that is known as closed has not refused a probe. A new start cannot read probes.
+    /// Send a Hello, because a lost member has neither answered nor refused a probe. A new start cannot read probes.
     Greet(SocketAddr),
     /// This member no longer reaches the given one. Others may still reach it.
     Suspect(NodeId),

@@ -17,7 +17,7 @@ use crate::wire::Probe;
 pub const INDIRECT_PROBES_MAX: usize = 256;
 
 /// Limit on the probes that a helper sends to one suspect for one suspicion.
-pub(super) const HELPER_PROBES_MAX: u8 = 24;
+const HELPER_PROBES_MAX: u8 = 24;
 
 /// Limit on the suspects that a member probes for others without knowing them. Without this limit, a member could make
 /// others send probes to any address.

@@ -591,10 +591,12 @@ impl Detector {
         if *entry.peer != attempt.burst.peer {
             return;
         }
+        // Another process may have the address by now. It can read a Hello, but no probe for its predecessor.
+        let is_lost = entry.state == MemberState::Unreachable || self.connectivity().is_cut_off();
+        if is_lost && !attempt.is_refused && !self.is_failure_limit_reached(now) {
+            self.prober.act(DetectorAction::Greet(entry.peer.addr));
+        }
         if entry.state == MemberState::Unreachable {
-            if entry.status.has_ended && !attempt.is_refused && !self.is_failure_limit_reached(now) {
-                self.prober.act(DetectorAction::Greet(entry.peer.addr));
-            }
             return;
         }
         self.counters.probes_failed += 1;

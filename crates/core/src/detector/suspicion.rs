@@ -11,7 +11,6 @@ use super::DetectorMechanism;
 use super::evidence::{self, ProbeReport, QUORUM, SuspicionState};
 use super::help_request::{HelpRequest, REPLACEMENTS};
 use super::helper_search::{HELPER_ZONES, HelperSearch};
-use super::indirect_probe::HELPER_PROBES_MAX;
 use super::link::AnswerRatio;
 use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::probe_rotation::ProbeRotation;
@@ -27,6 +26,8 @@ use crate::wire::Probe;
 
 /// Limit on the suspicions that a member has open at once. Further suspects wait for the next round.
 pub const SUSPICIONS_MAX: usize = 64;
+/// The same limit while no message arrives. Requests for help may then wait in a queue, and all arrive at once.
+const SUSPICIONS_WHILE_DEAF_MAX: usize = 2;
 
 /// How long to wait for the report of a helper before asking it again.
 const ASK_HELPER_AGAIN_AFTER: Duration = Duration::from_millis(150);
@@ -47,11 +48,8 @@ const PROBES_PER_HELPER: u32 = 4;
 /// a message from it arrived lately. To require stronger evidence instead would not work, because on lossy links no
 /// number of probes would provide it.
 const FINAL_CHECK_PROBES_MIN: u32 = 74;
-/// How long the final check that a member is gone stays open. On slow links it stays open longer: see
-/// [`FINAL_CHECK_TIMEOUTS_MIN`].
+/// How long the final check stays open at least. It always lasts until this member alone could have sent its probes.
 const FINAL_CHECK_OPEN_FOR: Duration = Duration::from_secs(4);
-/// Minimum time that the final check stays open, in probe timeouts.
-const FINAL_CHECK_TIMEOUTS_MIN: u32 = 30;
 /// Longest time between two probes of the final check. With a single helper this member sends most of them itself, and
 /// one in each timeout would take half a minute on a slow link.
 const FINAL_CHECK_GAP_MAX: Duration = Duration::from_millis(150);
@@ -120,6 +118,11 @@ impl Suspicion {
             state => state,
         }
     }
+}
+
+/// The time between two of this member's own probes of a suspect.
+fn probe_gap(is_final: bool, timeout: Duration, prober: &Prober) -> Duration {
+    if is_final { timeout.min(prober.health.stretch(FINAL_CHECK_GAP_MAX)) } else { timeout }
 }
 
 /// The members that this one does not reach, and its open suspicions.
@@ -194,7 +197,10 @@ impl Suspicions {
 
     /// Whether the limits allow another suspicion, or with `is_final` another final check.
     pub(super) fn has_room(&self, now: Time, is_final: bool, prober: &Prober) -> bool {
-        self.len() < SUSPICIONS_MAX && (is_final || !prober.is_failure_limit_reached(now))
+        let is_deaf = prober.connectivity.has_no_recent_message(now) && !is_final;
+        let has_few = is_deaf && prober.settings.uses(DetectorMechanism::FewSuspicions);
+        let most = if has_few { SUSPICIONS_WHILE_DEAF_MAX } else { SUSPICIONS_MAX };
+        self.len() < most && (is_final || !prober.is_failure_limit_reached(now))
     }
 
     /// The number of open suspicions.
@@ -223,19 +229,18 @@ impl Suspicions {
         prober: &mut Prober,
     ) {
         let id = burst.peer.id;
-        let (open, timeouts, probes, each) = if is_final {
-            (FINAL_CHECK_OPEN_FOR, FINAL_CHECK_TIMEOUTS_MIN, FINAL_CHECK_PROBES_MIN, u32::from(HELPER_PROBES_MAX))
+        let (open, own_probes) = if is_final {
+            (FINAL_CHECK_OPEN_FOR, FINAL_CHECK_PROBES_MIN)
         } else {
-            (SUSPICION_OPEN_FOR, SUSPICION_TIMEOUTS_MIN, SUSPICION_PROBES, PROBES_PER_HELPER)
+            // If there are few helpers, this member sends most probes itself.
+            let helpers = possible_helpers(id, roster).saturating_sub(self.lost_beside(id, roster));
+            let helpers = u32::try_from(helpers.min(prober.settings.indirect_probes)).unwrap_or(u32::MAX);
+            (SUSPICION_OPEN_FOR, SUSPICION_PROBES.saturating_sub(helpers.saturating_mul(PROBES_PER_HELPER)))
         };
-        // If there are few helpers, this member sends most probes itself, one in each timeout. So the suspicion stays
-        // open longer.
-        let helpers = possible_helpers(id, roster).saturating_sub(self.lost_beside(id, roster));
-        let helpers = helpers.min(prober.settings.indirect_probes);
-        let helpers = u32::try_from(helpers).unwrap_or(u32::MAX);
-        let timeouts = timeouts + probes.saturating_sub(helpers.saturating_mul(each));
         // The timeout is already stretched by the local health score.
-        let until = now + prober.health.stretch(open).max(prober.timeout_after_loss(id) * timeouts);
+        let timeout = prober.timeout_after_loss(id);
+        let needed = probe_gap(is_final, timeout, prober) * own_probes + timeout * SUSPICION_TIMEOUTS_MIN;
+        let until = now + prober.health.stretch(open).max(needed);
         let suspicion = Suspicion {
             number: prober.next_number(),
             burst: ProbeBurst { next_at: now, ..burst },
@@ -456,7 +461,7 @@ impl Suspicions {
         let suspicion = &self.open[&id];
         // There may have been too few helpers at first.
         lost = lost.max(prober.settings.indirect_probes.saturating_sub(suspicion.helpers.len()));
-        let gap = if suspicion.is_final { timeout.min(prober.health.stretch(FINAL_CHECK_GAP_MAX)) } else { timeout };
+        let gap = probe_gap(suspicion.is_final, timeout, prober);
         self.ask_further_helpers(now, id, lost, roster, rng, prober);
         let burst = &mut self.open.get_mut(&id).expect("just looked at").burst;
         burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Suspicion));

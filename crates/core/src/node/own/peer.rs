@@ -99,10 +99,12 @@ impl OwnPeer {
         next.is_some()
     }
 
-    /// Whether the other members believe `rival`, another start of this id, and not this member.
+    /// Whether the other members believe `rival`, another start of this id, and not this member. Within one epoch, they
+    /// keep the records of the larger nonce, and the membership of the larger generation.
     fn is_outranked_by(&self, rival: &Peer) -> bool {
         let me = self.me;
-        rival.id == me.id && rival.nonce != me.nonce && (rival.epoch(), rival.nonce) > (me.epoch(), me.nonce)
+        let wins = (rival.epoch(), rival.nonce) > (me.epoch(), me.nonce) || rival.rank() > me.rank();
+        rival.id == me.id && rival.nonce != me.nonce && wins
     }
 
     /// Notes that others reported a later start of this id. Returns whether to send a Hello to its address.
