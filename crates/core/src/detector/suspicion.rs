@@ -26,7 +26,7 @@ use crate::wire::Probe;
 
 /// Limit on the suspicions that a member has open at once. Further suspects wait for the next round.
 pub const SUSPICIONS_MAX: usize = 64;
-/// The same limit while no message arrives. Requests for help may then wait in a queue, and all arrive at once.
+/// The same limit while no helper is heard. Requests for help may then wait in a queue, and all arrive at once.
 const SUSPICIONS_WHILE_DEAF_MAX: usize = 2;
 
 /// How long to wait for the report of a helper before asking it again.
@@ -197,7 +197,12 @@ impl Suspicions {
 
     /// Whether the limits allow another suspicion, or with `is_final` another final check.
     pub(super) fn has_room(&self, now: Time, is_final: bool, prober: &Prober) -> bool {
-        let is_deaf = prober.connectivity.has_no_recent_message(now) && !is_final;
+        // A helper probes this member as soon as it is asked.
+        let is_unheard = |(id, suspicion): (&NodeId, &Suspicion)| {
+            now.since(suspicion.opened) >= prober.timeout_after_loss(*id)
+                && !prober.connectivity.has_message_since(suspicion.opened)
+        };
+        let is_deaf = !is_final && self.open.iter().any(is_unheard);
         let has_few = is_deaf && prober.settings.uses(DetectorMechanism::FewSuspicions);
         let most = if has_few { SUSPICIONS_WHILE_DEAF_MAX } else { SUSPICIONS_MAX };
         self.len() < most && (is_final || !prober.is_failure_limit_reached(now))
@@ -453,8 +458,9 @@ impl Suspicions {
             }
             late.extend(is_late.then_some(*other));
         }
-        // Above the rate limit, a helper that does not answer probes either is not worth a reminder.
-        late.retain(|other| !prober.is_failure_limit_reached(now) || !self.suspects.contains(*other));
+        // Above the rate limit, a helper that has not been heard is not worth a reminder.
+        let opened = suspicion.opened;
+        late.retain(|other| !prober.is_failure_limit_reached(now) || is_heard_since(*other, opened, roster));
         for other in late {
             self.ask_helper(now, id, other, roster, prober);
         }
