@@ -20,6 +20,7 @@ jobs:
         steps:
           - behaviour --without=worlds
           - worlds
+          - networks
           - build
           - compatibility --without=install --without=install-from-source
           - install install-from-source

@@ -4,6 +4,7 @@
 #   run.sh random [--seed FIRST] [--count N] [--jobs N]   random histories; --help has more options
 #   run.sh cases [--list] [--jobs N] [NAME ...]           the minimal cases, by default all
 #   run.sh worlds [--seed FIRST] [--count N] [--jobs N]   random worlds of machines, in which lookups must be right
+#   run.sh worlds --networks ...                          the same, with networks that differ and change
 #
 # TIDINGS is the agent, by default from a release build. PYTHON may name a Python that has kazoo already.
 # TIDINGS_EMBEDDED is the library's example languages-service, for the worlds.
@@ -19,6 +20,7 @@ need ip iproute2 nft nftables cc gcc
 main="$here/main.py"
 if [ "${1:-}" = worlds ]; then
     shift
+    need dnsmasq dnsmasq-base
     main="$here/worlds/main.py"
     PYTHON="${PYTHON:-python3}"
     if [ -z "${TIDINGS_EMBEDDED:-}" ]; then

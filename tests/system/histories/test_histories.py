@@ -51,3 +51,9 @@ def embedded():
 def test_random_world(seed, optimised_tidings, embedded):
     programs = {"TIDINGS": optimised_tidings, "TIDINGS_EMBEDDED": embedded}
     script(WORLDS, f"--seed={seed}", "--logs", os.environ[KEPT_LOGS], **programs)
+
+
+@pytest.mark.step("networks")
+@pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + WORLD_COUNT))
+def test_random_network(seed, optimised_tidings):
+    script(WORLDS, "--networks", f"--seed={seed}", "--logs", os.environ[KEPT_LOGS], TIDINGS=optimised_tidings)

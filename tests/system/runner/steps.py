@@ -37,6 +37,7 @@ BEHAVIOUR = [
     Step("history-cases", "short sequences undo no acknowledged write", 10, "cc"),
     Step("histories", "random histories agree with a model", 10, "cc"),
     Step("worlds", "whatever operators do to random machines, lookups give what a call would reach", 45),
+    Step("networks", "a cluster forms on random networks, and stays while they change", 45, needs="dnsmasq"),
     Step("rolling", "watchers miss nothing in planned restarts", 10, "cc"),
     Step("measure", "tidings scenario measures delay, loss and pauses", needs="ping vde_switch wirefilter"),
     Step("languages", "services in Rust, Python and Node.js call each other through faults", 10, runs_alone=True),

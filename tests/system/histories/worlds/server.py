@@ -5,6 +5,10 @@ import socket
 import sys
 
 
+def listen(port):
+    return socket.create_server(("", port), family=socket.AF_INET6, dualstack_ipv6=True)
+
+
 def serve(listener, identity, status=200):
     """Returns when the listener is shut down."""
     with listener, contextlib.suppress(OSError):
@@ -17,4 +21,4 @@ def serve(listener, identity, status=200):
 
 
 if __name__ == "__main__":
-    serve(socket.create_server(("", int(sys.argv[1]))), *sys.argv[2:])
+    serve(listen(int(sys.argv[1])), *sys.argv[2:])
