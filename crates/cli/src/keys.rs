@@ -72,6 +72,10 @@ impl KeyArgs {
         self.insecure
     }
 
+    pub(super) fn has_key(&self) -> bool {
+        self.key_file.is_some() || variable(KEY_VARIABLE).is_some()
+    }
+
     /// Configures the keys, certificates and encryption of `builder`.
     pub(super) fn apply(&self, mut builder: Builder) -> Result<Builder, CliFailure> {
         for key in self.keys()? {

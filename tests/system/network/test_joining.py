@@ -159,3 +159,37 @@ def test_blocked_udp(network: Network) -> None:
 
 def test_no_seed(network: Network) -> None:
     expect_no_join(Host(network, "10.9.0.2"), Host(network, "10.9.0.1"), "no member runs there")
+
+
+@pytest.mark.parametrize("has_route", [False, True])
+def test_a_seed_whose_advertised_address_is_out_of_reach_is_named(network: Network, has_route: bool) -> None:
+    seed = Host(network, "10.9.0.1").start("seed", "--advertise", "10.8.0.1").wait_until_ready()
+    joiner = Host(network, "10.9.0.2")
+    if not has_route:
+        joiner.shell("ip route add unreachable 10.8.0.0/24")
+    reason = "does not answer this machine" if has_route else "has no route from this machine"
+    expect_no_join(joiner, seed, f"advertises 10.8.0.1:7900, which {reason}")
+
+
+def test_a_seed_of_the_other_family_is_named(network: Network) -> None:
+    seed = Host(network, "fd09::1").start("seed", env={"TIDINGS_BIND": "[::]:7900"}).wait_until_ready()
+    joiner = Host(network, "10.9.0.2")
+    joiner.add_address("fd09::2")
+    joiner.start("joiner", "--bind", "10.9.0.2:7900", "--join", with_port(seed.ip), "--join-timeout", "4s")
+    joiner.agent.wait_for_line("could not join.*has IPv6, but this member listens only on IPv4")
+
+
+def test_a_program_with_a_key_joins_another_machine_from_a_port_of_the_guide(network: Network) -> None:
+    seed = first_member(network)
+    words = ["run", "--cluster", "shop", "--join", with_port(seed.ip), "--no-check", "cart:8080", "--", "sleep", "60"]
+    Host(network, "10.9.0.2").launch("run", network.binary, *words, env={"TIDINGS_KEY": network.key})
+    until("the seed finds the program", lambda: seed.passing("cart") == ["10.9.0.2"])
+    assert re.search(r"10\.9\.0\.2:79[5-9]\d", seed.cli("members"))
+
+
+def test_an_advertised_name_does_not_give_the_address_of_a_bridge(network: Network) -> None:
+    host = Host(network, "192.168.1.5")
+    host.shell("ip link add docker0 up type bridge; ip address add 172.17.0.1/16 dev docker0")
+    network.set_names({"mine": ["172.17.0.1", host.ip]})
+    host.start("a", "--advertise", "mine", *WEB).wait_until_ready()
+    until("web has the machine's address", lambda: host.passing("web") == [host.ip], 5)

@@ -11,7 +11,8 @@ pub const LOOPBACK: &str = "loopback";
 /// What is wrong with such an instance, and the remedy.
 pub const ON_REMOTE_LOOPBACK: &str =
     "on the loopback address of another machine or behind its bridge, and gets calls only from there";
-pub const LEAVE_LOOPBACK: &str = "let the program listen on 0.0.0.0, and register that address";
+pub const LEAVE_LOOPBACK: &str =
+    "let the program listen on 0.0.0.0, or publish its container's port, and register the machine's address";
 
 /// How many instances of a service get calls.
 pub fn called_len(service: &Arc<Service>) -> usize {

@@ -79,6 +79,10 @@ pub(crate) async fn join_neighbour(
     if !config::is_default(settings, "bind") {
         return (None, None);
     }
+    if args.bind_for_other_machines() {
+        set(settings, "bind", args.bind.to_string());
+        return (None, None);
+    }
     // Members listen on TCP at the port number of their gossip, so the claim is the port below.
     let claim = claim_ports(SocketAddr::new(neighbour.ip(), neighbour.port().saturating_sub(1))).await;
     if !is_in_use(UdpSocket::bind(neighbour)) {

@@ -15,7 +15,7 @@ use tidings::registry::{Builder, Registry};
 use tidings_agent_runtime::services::ServiceDefinition;
 use tidings_core::grammar::parse_socket_addr;
 use tidings_core::node::RESTART_WAIT_MAX;
-use tidings_core::records::{Instance, InstanceError, Key, check_name};
+use tidings_core::records::{Endpoint, Instance, InstanceError, Key, check_name};
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::settings::profile::Profile;
 
@@ -112,7 +112,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = GOSSIP, value_parser = parse_bind)]
     pub(crate) bind: SocketAddr,
 
-    /// Whether this is a program beside an agent, and has stated no address to listen on.
+    /// Whether this is a program that has stated no address to listen on, and serves other machines.
     #[arg(skip)]
     pub(super) takes_program_port: bool,
 
@@ -353,6 +353,16 @@ impl NodeArgs {
         let builder = options.apply(Registry::builder(&self.cluster, &self.name)).program_port(self.takes_program_port);
         let estimate = builder.estimate().map_err(wrong)?;
         Ok((builder, estimate))
+    }
+
+    /// With a key and a seed beyond loopback, takes a port for programs on all addresses. Returns whether it did.
+    pub(crate) fn bind_for_other_machines(&mut self) -> bool {
+        let is_on_loopback = |target: &String| target.parse::<Endpoint>().is_ok_and(|seed| seed.host.is_loopback());
+        let is_needed = self.keys.has_key() && !self.join.iter().flat_map(|targets| &targets.0).all(is_on_loopback);
+        if is_needed {
+            (self.bind, self.takes_program_port) = ((std::net::Ipv4Addr::UNSPECIFIED, 0).into(), true);
+        }
+        is_needed
     }
 
     /// How the node prints its view. Follows from `--output`, `--control` and whether standard output is a terminal.

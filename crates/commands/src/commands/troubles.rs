@@ -50,6 +50,7 @@ const fn kind_of_network(ip: IpAddr) -> &'static str {
     match ip.to_canonical() {
         ip if ip.is_loopback() => "loopback",
         IpAddr::V4(ip) if ip.is_private() => "private IPv4",
+        IpAddr::V4(ip) if matches!(ip.octets(), [100, 64..128, ..]) => "shared IPv4",
         IpAddr::V4(_) => "public IPv4",
         IpAddr::V6(_) => "IPv6",
     }

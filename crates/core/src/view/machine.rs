@@ -69,6 +69,8 @@ pub fn is_within(ip: IpAddr, network: IpAddr, bits: u8) -> bool {
 pub struct OwnMachine {
     addresses: Arc<[IpAddr]>,
     bridges: OwnBridges,
+    /// All addresses of the machine, if it has bridges. Its other members may advertise any of them.
+    beside_bridges: Arc<[IpAddr]>,
 }
 
 impl OwnMachine {
@@ -77,13 +79,14 @@ impl OwnMachine {
     pub fn new(advertised: IpAddr, all: impl FnOnce() -> Vec<IpAddr>) -> Self {
         let advertised = advertised.to_canonical();
         let others = if advertised.is_loopback() { all() } else { Vec::new() };
-        Self { addresses: [advertised].into_iter().chain(others).collect(), bridges: OwnBridges::default() }
+        Self { addresses: [advertised].into_iter().chain(others).collect(), ..Self::default() }
     }
 
-    /// The same machine with these bridges.
+    /// The same machine with these bridges. `all` lists its addresses.
     #[must_use]
-    pub fn with_bridges(self, bridges: OwnBridges) -> Self {
-        Self { bridges, ..self }
+    pub fn with_bridges(self, bridges: OwnBridges, all: impl FnOnce() -> Vec<IpAddr>) -> Self {
+        let beside_bridges = if bridges.0.is_empty() { Arc::default() } else { all().into() };
+        Self { bridges, beside_bridges, ..self }
     }
 
     /// Decides whether callers on this machine reach an instance.
@@ -91,7 +94,8 @@ impl OwnMachine {
         let Some(advertised) = self.addresses.first() else { return };
         let is_own = |machine: IpAddr| machine.is_loopback() || self.addresses.contains(&machine);
         if !one.instance.is_on_loopback() {
-            let is_behind_other = !self.bridges.0.is_empty() && stated_machine(one).is_some_and(|other| !is_own(other));
+            let is_other = |machine: IpAddr| !is_own(machine) && !self.beside_bridges.contains(&machine);
+            let is_behind_other = !self.bridges.0.is_empty() && stated_machine(one).is_some_and(is_other);
             one.is_out_of_reach = is_behind_other && self.bridges.contain(&one.instance.unpack());
             return;
         }
@@ -247,7 +251,8 @@ mod tests {
     fn an_instance_behind_a_bridge_is_skipped_only_where_another_bridge_has_its_subnet() {
         let is_called = |advertised: &str, bridge: &str, mark: fn(Instance) -> Instance| {
             let mut view = View::new();
-            view.set_own_machine(machine(advertised).with_bridges([(ip(bridge), 16)].into_iter().collect()));
+            let all = || if advertised == "192.168.0.1" { vec![ip("10.0.0.1")] } else { Vec::new() };
+            view.set_own_machine(machine(advertised).with_bridges([(ip(bridge), 16)].into_iter().collect(), all));
             view.apply(&member(1, "10.0.0.1", MemberState::Reachable));
             view.apply(&up(1, "guest", "172.17.0.2:80", mark));
             view.publish();
@@ -256,6 +261,7 @@ mod tests {
         let behind_bridge = |one: Instance| one.with_meta(Instance::MACHINE, "10.0.0.1");
         assert!(!is_called("10.0.0.2", "172.17.0.1", behind_bridge));
         assert!(is_called("10.0.0.1", "172.17.0.1", behind_bridge), "on its own machine");
+        assert!(is_called("192.168.0.1", "172.17.0.1", behind_bridge), "at another address of its own machine");
         assert!(is_called("10.0.0.2", "172.18.0.1", behind_bridge), "on a routed bridge");
         assert!(is_called("10.0.0.2", "172.17.0.1", |one| one), "its owner has no such bridge");
     }

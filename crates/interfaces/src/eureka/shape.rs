@@ -200,6 +200,13 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn a_host_name_of_loopback_gives_way_to_the_address() {
+        let mut instance = web();
+        EurekaDetails { host: "localhost".to_owned(), ..EurekaDetails::default() }.write(&mut instance);
+        assert_eq!(info(&offered(instance)).details.host, "10.0.0.7");
+    }
+
+    #[test]
     fn statuses_are_those_that_clients_know() {
         let status = |status| EurekaInstance::of(&offered(web().with_status(status)), 0).status;
         let told = [

@@ -155,22 +155,24 @@ enum Obstacle {
     AdvertisesLocalAddress(SocketAddr),
 }
 
-/// Why this member cannot send to an address.
+/// Why this member does not reach an address.
 #[derive(Debug, thiserror::Error)]
 enum MissingWay {
     #[error("has IPv6, but this member listens only on IPv4, at {0}; use --bind [::]:{port}", port = .0.port())]
     Family(SocketAddr),
     #[error("has no route from this machine; `ip route get {0}` shows that")]
     Route(std::net::IpAddr),
+    #[error("does not answer this machine")]
+    Answer,
 }
 
 impl MissingWay {
     fn towards(to: SocketAddr, local: SocketAddr) -> Option<Self> {
         let ip = to.ip().to_canonical();
-        if ip.is_ipv6() && local.is_ipv4() {
-            return Some(Self::Family(local));
+        if !crate::host::is_simulated() && source_towards(ip).is_none() {
+            return Some(Self::Route(ip));
         }
-        (!crate::host::is_simulated() && source_towards(ip).is_none()).then_some(Self::Route(ip))
+        (ip.is_ipv6() && local.is_ipv4()).then_some(Self::Family(local))
     }
 }
 
@@ -272,7 +274,8 @@ async fn examine(
         return Some(Obstacle::OtherPort(protocol));
     }
     if let Ok(member) = answer
-        && let Some(missing) = MissingWay::towards(member.addr, shared.local)
+        && member.id != shared.peer().id
+        && let Some(missing) = way_to_advertised(shared, trust, seed, member.addr).await
     {
         return Some(Obstacle::AdvertisesOutOfReach(member.addr, missing));
     }
@@ -290,6 +293,21 @@ async fn examine(
         Err(error) if error.kind() == ErrorKind::TimedOut => Obstacle::Silent,
         Err(error) => Obstacle::Unreachable(error),
     })
+}
+
+/// What keeps this member from the address that a seed advertises, which has answered at `seed`.
+async fn way_to_advertised(
+    shared: &SharedDriverState,
+    trust: &Trust,
+    seed: SocketAddr,
+    advertised: SocketAddr,
+) -> Option<MissingWay> {
+    let missing = MissingWay::towards(advertised, shared.local);
+    if missing.is_some() || advertised == seed || !is_foreign(advertised.ip()) {
+        return missing;
+    }
+    let mut probe = HelloProbe::new(&shared.cluster, trust, shared.clock.now(), advertised).ok()?;
+    probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.err().map(|_| MissingWay::Answer)
 }
 
 /// For a seed that has answered a small Hello. It may end or pause at any moment, which looks like a small MTU.

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::advertise::AdvertiseError;
 use crate::NODE_LOG;
+use crate::host::interfaces;
 use crate::host::tcp::look_up;
 
 /// How often the name is resolved while the member runs.
@@ -53,13 +54,15 @@ pub(crate) async fn follow(name: String, mut present: SocketAddr, bound: IpAddr,
     }
 }
 
-/// The addresses beyond loopback, IPv4 first. There is at least one.
+/// The addresses beyond loopback: those of own bridges last, and otherwise IPv4 first. There is at least one.
 async fn addresses_of(name: &str) -> Result<Vec<IpAddr>, AdvertiseError> {
     let unresolved = |error: std::io::Error| AdvertiseError::Unresolved { name: name.into(), cause: error.to_string() };
     let found = look_up(&format!("{name}:0")).await.map_err(unresolved)?;
     let mut all: Vec<_> = found.iter().map(|addr| addr.ip().to_canonical()).collect();
     all.retain(|ip| !ip.is_loopback() && !ip.is_unspecified());
-    all.sort();
+    // The name of a machine often gives all its addresses.
+    let own = interfaces::addresses().unwrap_or_default();
+    all.sort_by_key(|ip| (own.iter().any(|one| one.ip == *ip && !one.may_lead_outside()), ip.is_ipv6()));
     if all.is_empty() { Err(AdvertiseError::OnlyLoopback(name.to_owned())) } else { Ok(all) }
 }
 

@@ -1,16 +1,11 @@
 //! Looks up SRV records (RFC 2782), which the resolver of the system does not return. Nothing is cached.
 
-use std::time::Duration;
-
 use hickory_resolver::TokioResolver;
 use hickory_resolver::config::{ResolverConfig, ResolverOpts};
 use hickory_resolver::net::NetError;
 use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::proto::rr::RData;
 use hickory_resolver::system_conf::read_system_conf;
-
-/// How long one server may take to answer.
-const SERVER_MAX: Duration = Duration::from_secs(2);
 
 const NO_RECORD: &str = "no SRV record";
 
@@ -20,7 +15,7 @@ const NO_RECORD: &str = "no SRV record";
 /// that denies the name would win over a slower one that knows it.
 pub(super) async fn targets_of(name: &str) -> Result<Vec<String>, String> {
     let (config, mut options) = read_system_conf().map_err(|error| format!("no name server is known: {error}"))?;
-    (options.timeout, options.attempts, options.cache_size) = (SERVER_MAX, 1, 0);
+    (options.attempts, options.cache_size) = (0, 0);
     let mut failures = Vec::new();
     for server in &config.name_servers {
         let only_this = ResolverConfig::from_parts(config.domain.clone(), config.search.clone(), vec![server.clone()]);

@@ -68,7 +68,8 @@ impl SavedView {
         let mut view = View::new();
         view.keep_all(KeepReason::Saved);
         view.set_own_machine(
-            own.map(|ip| OwnMachine::new(ip, interfaces::ips).with_bridges(bridges_beside(ip))).unwrap_or_default(),
+            own.map(|ip| OwnMachine::new(ip, interfaces::ips).with_bridges(bridges_beside(ip), interfaces::ips))
+                .unwrap_or_default(),
         );
         let mut count = 0;
         for (owner, SavedMember { member, instances }) in content.members {

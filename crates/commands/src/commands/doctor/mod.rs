@@ -326,8 +326,8 @@ fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
         let next = format!("check the addresses given to --join, the key, and UDP; {END_OF_WAIT}");
         report.say(Grade::Wrong, "network", format!("{name} cannot tell which services exist: {why}"), next);
     } else if agent.alone {
-        let next = "check the addresses given to --join, and UDP to them; tidings join HOST:PORT adds another";
-        report.say(Grade::Warn, "network", format!("{name} is alone: no member to join has answered"), next);
+        let next = "its log says what fails at each address given to --join; tidings join HOST:PORT adds another";
+        report.say(Grade::Warn, "network", format!("{name} is alone: it has joined none of its seeds"), next);
     } else if agent.partition.is_some() {
         let found = format!("a partition is suspected: many members became unreachable for {name} at once");
         let next = "check the network to the unreachable members; when it is repaired, they return by themselves";

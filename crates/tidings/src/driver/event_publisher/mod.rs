@@ -63,7 +63,9 @@ impl EventPublisher {
     /// Tells the view of the address that this member advertises.
     pub(super) fn set_own_ip(&mut self, ip: IpAddr) {
         if self.own_ip.replace(ip) != Some(ip) {
-            self.view.set_own_machine(OwnMachine::new(ip, interfaces::ips).with_bridges(self.bridges.clone()));
+            self.view.set_own_machine(
+                OwnMachine::new(ip, interfaces::ips).with_bridges(self.bridges.clone(), interfaces::ips),
+            );
         }
     }
 

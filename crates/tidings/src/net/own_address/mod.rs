@@ -70,7 +70,7 @@ impl OwnAddress {
             bound,
             current: Ipv4Addr::LOCALHOST.into(),
             kept: saved.preferred.or(saved.provisional).map(|addr| addr.ip()),
-            is_settled: saved.preferred.is_some(),
+            is_settled: saved.is_proven,
             kept_interface: None,
             answered: [None; 2],
             agent: None,

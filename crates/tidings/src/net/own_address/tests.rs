@@ -83,6 +83,11 @@ fn only_gossip_from_another_machine_settles_an_address() {
 }
 
 #[test]
+fn an_address_that_was_only_stated_is_not_settled() {
+    assert!(!OwnAddress::with(SavedAddress::stated((ip(PUBLIC), 7900).into())).is_settled);
+}
+
+#[test]
 fn a_saved_bridge_gives_way() {
     assert_eq!(OwnAddress::with(settled_at(BRIDGE)).follows(["172.17.0.1", "172.17.0.1 10.0.0.1"]), [BRIDGE, PRIVATE]);
 }
