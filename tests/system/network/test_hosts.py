@@ -1,6 +1,7 @@
 """Tests members on different hosts, with a name server and the usual problems of real networks."""
 
 import json
+import sys
 import time
 
 import pytest
@@ -14,6 +15,15 @@ pytestmark = pytest.mark.step("hosts")
 PATIENCE_S = 25
 LONGER_THAN_DETECTION_S = 12
 JOIN = "--join 10.77.0.1:7900"
+SLOW_FORWARDER = """
+import socket, threading
+outer, inner = (socket.socket(type=socket.SOCK_DGRAM) for _ in range(2))
+outer.bind(("", 53))
+for _ in range(1000):
+    question, client = outer.recvfrom(4096)
+    inner.sendto(question, ("127.0.0.1", 5353))
+    threading.Timer(3, outer.sendto, (inner.recv(4096), client)).start()
+"""
 
 
 def start(host, name, options="", **env):
@@ -66,6 +76,15 @@ def test_members_join_by_names_and_srv_records(network):
     a, b, c, d = map(start, hosts_with_ipv4(network, 4), "abcd", joins)
     wait_for_cluster(a, b, c, d)
     send_large_record(d, a)
+
+
+def test_a_slow_answer_with_srv_records_counts(network):
+    host = Host(network, "10.77.0.253")
+    options = "--srv-host=_slow._udp.test,10.77.0.1,7900 --port=5353 --conf-file=/dev/null --user=root --pid-file="
+    host.launch("dnsmasq", "dnsmasq", "--no-daemon", "--no-resolv", *options.split()).wait_for_line("started")
+    host.launch("delay", sys.executable, "-c", SLOW_FORWARDER)
+    use_name_server(host.ip, network.dir)
+    wait_for_cluster(*map(start, hosts_with_ipv4(network, 2), "ab", ["", "--join srv:_slow._udp.test."]))
 
 
 def test_a_member_advertises_its_mapped_port(network):

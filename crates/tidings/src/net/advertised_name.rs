@@ -61,7 +61,8 @@ async fn addresses_of(name: &str) -> Result<Vec<IpAddr>, AdvertiseError> {
     let mut all: Vec<_> = found.iter().map(|addr| addr.ip().to_canonical()).collect();
     all.retain(|ip| !ip.is_loopback() && !ip.is_unspecified());
     // The name of a machine often gives all its addresses.
-    let own = interfaces::addresses().unwrap_or_default();
+    let mut own = interfaces::addresses().unwrap_or_default();
+    interfaces::add_facts(&mut own, &[], &[]);
     all.sort_by_key(|ip| (own.iter().any(|one| one.ip == *ip && !one.may_lead_outside()), ip.is_ipv6()));
     if all.is_empty() { Err(AdvertiseError::OnlyLoopback(name.to_owned())) } else { Ok(all) }
 }
