@@ -14,6 +14,8 @@ pytestmark = pytest.mark.step("simulated-services")
 HISTORIES = {
     "drain": "a_drain_loses_no_call",
     "retries": "one_faulty_instance_loses_no_call",
+    "overlapping-retries": "two_faulty_instances_of_three",
+    "overlapping-ids": "after_any_faults_all_members_are_back",
     "balancers": "no_balancer_loses_more_calls",
     "shards": "the_guarantees_for_sharded_workers_hold",
     "preferences": "a_preference_yields_to_failures_and_returns",

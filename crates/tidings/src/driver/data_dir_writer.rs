@@ -325,7 +325,8 @@ async fn save_changes(
             dir.memory = memory;
             dir.save(drawn_id, epoch, address, &members).and(rules).and(ring).and(view)
         };
-        let saved = tokio::task::spawn_blocking(save).await;
+        // Another thread would have the real clock.
+        let saved = if crate::host::is_simulated() { Ok(save()) } else { tokio::task::spawn_blocking(save).await };
         has_failed = !matches!(saved, Ok(Ok(())));
         figures.is_failing.store(has_failed, Ordering::Relaxed);
         match saved {

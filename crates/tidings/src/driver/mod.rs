@@ -31,6 +31,7 @@ pub(crate) mod operator;
 mod ports;
 mod program_instances;
 mod pulse;
+mod recent_restarts;
 mod same_cluster;
 mod saved_members;
 mod saved_state;

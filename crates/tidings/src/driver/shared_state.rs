@@ -16,6 +16,7 @@ use super::member_troubles::MemberTroubles;
 use super::message_router::MessageRouter;
 use super::neighbours::NeighbourCounts;
 use super::pulse::LoopPulse;
+use super::recent_restarts::RecentRestarts;
 use super::shared_writes::SharedWrites;
 use crate::driver::explanation::Stories;
 use crate::driver::gate::Gate;
@@ -83,6 +84,7 @@ pub(crate) struct SharedDriverState {
     pub(crate) troubles: ArcSwap<MemberTroubles>,
     /// The last members that have left or were forgotten, the latest first.
     pub(super) departed: ArcSwap<VecDeque<Arc<Member>>>,
+    pub(crate) restarts: RecentRestarts,
     #[cfg(feature = "test-cluster")]
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
     /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).

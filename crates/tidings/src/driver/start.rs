@@ -18,6 +18,7 @@ use super::member_troubles::TroubleWatch;
 use super::ports::bind_ports;
 use super::program_instances::ProgramInstances;
 use super::pulse::LoopPulse;
+use super::recent_restarts::RecentRestarts;
 use super::saved_state::{self, SavedState};
 use super::seed_list::SeedList;
 use super::shared_state::SharedDriverState;
@@ -354,6 +355,7 @@ impl SharedDriverState {
             stall_figures: ArcSwap::default(),
             troubles: ArcSwap::default(),
             departed: ArcSwap::default(),
+            restarts: RecentRestarts::default(),
             #[cfg(feature = "test-cluster")]
             faults: Arc::clone(&socket.faults),
         }

@@ -288,7 +288,10 @@ impl Builder {
         let default_wait = default_seed.filter(|_| self.policy.is_none()).map(|(_, wait)| wait);
         let join = default_seed.map_or_else(|| self.join.clone(), |(seed, _)| vec![seed.to_string()]);
         #[cfg(feature = "simulation")]
-        self.refuse_if_not_simulated(&join)?;
+        {
+            self.refuse_if_not_simulated(&join)?;
+            self.plan.data_dir = self.plan.data_dir.take().map(crate::simulation::current::place_on_disk);
+        }
         self.complete_plan(&join)?;
         warn_if_insecure(&self.plan);
         let runtime = || tokio::runtime::Handle::try_current().ok().map(WatchedLoop::of_runtime);
@@ -358,7 +361,6 @@ impl Builder {
     fn refuse_if_not_simulated(&self, join: &[String]) -> Result<(), StartError> {
         let is_real = |target: &String| target.parse::<Target>().is_ok_and(|target| target.is_beyond_simulation());
         let uses = [
-            ("data_dir", self.plan.data_dir.is_some()),
             ("record", self.plan.record.is_some()),
             ("identity", self.identity.dir.is_some()),
             ("tls_pem", self.plan.trust.pem.is_some()),

@@ -4,6 +4,7 @@
 use std::cell::{Cell, RefCell};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +15,9 @@ use tidings_core::view::{ViewControl, ViewReader};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use super::disk::Disk;
 use super::network::{HostIndex, Network};
+use super::panics::{self, HostPanics};
 use super::thread::{MainFuture, main_future};
 use crate::Registry;
 use crate::host::interfaces::{InterfaceReach, LocalAddress};
@@ -27,10 +30,18 @@ thread_local! {
     static WORLD: RefCell<Option<World>> = const { RefCell::new(None) };
     /// The host whose code runs.
     static HOST: Cell<Option<HostIndex>> = const { Cell::new(None) };
+    /// How the process has ended whose destructors run.
+    static PROCESS_END: Cell<Option<ProcessEnd>> = const { Cell::new(None) };
     /// The beginning of the current tick.
     static TICK_BEGAN: Cell<Duration> = const { Cell::new(Duration::ZERO) };
     /// The same by the clock of the runtime that runs.
     static TICK_BEGAN_IN_RUNTIME: Cell<Option<Instant>> = const { Cell::new(None) };
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ProcessEnd {
+    Returned,
+    Killed,
 }
 
 /// What the code on the hosts can reach of a simulation.
@@ -39,8 +50,6 @@ pub(super) struct World {
     pub(super) hosts: Vec<HostFacts>,
     /// The threads that the running host has asked for.
     pub(super) new_threads: Vec<MainFuture>,
-    /// Whether the destructors of a process run that has ended. It has no last words.
-    pub(super) is_process_over: bool,
     /// The views of all members so far.
     views: Vec<ViewReader>,
     pub(super) random: Xoshiro256PlusPlus,
@@ -49,7 +58,8 @@ pub(super) struct World {
 #[derive(Default)]
 pub(super) struct HostFacts {
     pub(super) name: Arc<str>,
-    /// Every member that was started here, the oldest first.
+    pub(super) disk: Disk,
+    /// The last start of every member here, the oldest first.
     pub(super) members: Vec<(NodeId, WeakRegistry)>,
     /// What waits for SIGTERM.
     pub(super) signal_handlers: Vec<oneshot::Sender<()>>,
@@ -59,14 +69,7 @@ pub(super) fn begin(seed: u64) {
     assert!(WORLD.with_borrow(Option::is_none), "this thread has a simulation already: drop that one first");
     let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
     let network = Network::new(random.next_u64());
-    WORLD.set(Some(World {
-        network,
-        hosts: Vec::new(),
-        new_threads: Vec::new(),
-        is_process_over: false,
-        views: Vec::new(),
-        random,
-    }));
+    WORLD.set(Some(World { network, hosts: Vec::new(), new_threads: Vec::new(), views: Vec::new(), random }));
     TICK_BEGAN.set(Duration::ZERO);
 }
 
@@ -91,9 +94,17 @@ pub(super) fn begin_tick(now: Duration) {
 pub(super) struct OnHost(());
 
 impl OnHost {
-    pub(super) fn enter(host: HostIndex) -> Self {
+    pub(super) fn enter(host: HostIndex, panics: &HostPanics) -> Self {
+        panics.collect();
         HOST.set(Some(host));
         Self(())
+    }
+
+    /// Calls `run_destructors` for a process that has ended.
+    pub(super) fn end_process(&self, end: ProcessEnd, run_destructors: impl FnOnce()) {
+        PROCESS_END.set(Some(end));
+        run_destructors();
+        PROCESS_END.set(None);
     }
 
     /// Lets the time follow the runtime that is about to run, or stand still with `None`.
@@ -105,6 +116,8 @@ impl OnHost {
 impl Drop for OnHost {
     fn drop(&mut self) {
         HOST.set(None);
+        PROCESS_END.set(None);
+        panics::stop_collecting();
         TICK_BEGAN_IN_RUNTIME.set(None);
     }
 }
@@ -112,6 +125,20 @@ impl Drop for OnHost {
 /// Whether the calling code runs on a simulated host.
 pub(crate) fn is_simulated() -> bool {
     HOST.get().is_some()
+}
+
+/// Whether the calling code is a destructor of a process that has ended. It has no last words.
+pub(super) fn is_process_over() -> bool {
+    PROCESS_END.get().is_some()
+}
+
+pub(super) fn is_killed() -> bool {
+    PROCESS_END.get() == Some(ProcessEnd::Killed)
+}
+
+/// On a simulated host, the place of a path on its disk.
+pub(crate) fn place_on_disk(path: PathBuf) -> PathBuf {
+    HOST.get().map(|host| with_world(|world| world.hosts[host.0].disk.place_of(&path))).unwrap_or(path)
 }
 
 pub(super) fn host() -> HostIndex {
@@ -173,7 +200,9 @@ pub(crate) fn note_member(member: &Registry) {
     if let Some(host) = HOST.get() {
         let noted = (member.id(), member.seam().downgrade());
         with_world(|world| {
-            world.hosts[host.0].members.push(noted);
+            let members = &mut world.hosts[host.0].members;
+            members.retain(|(id, _)| *id != noted.0);
+            members.push(noted);
             world.views.push(member.reader());
         });
     }

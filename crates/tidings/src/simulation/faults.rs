@@ -1,25 +1,10 @@
-//! The faults of a simulation: those that a test names, and random ones.
+//! The faults that a test names.
 
 use std::time::Duration;
 
-use rand::RngExt as _;
-use rand::seq::IndexedRandom as _;
-
 use super::current::with_world;
-use super::{SIMULATION_LOG, Simulation, WAIT_MAX};
-
-/// A random fault lasts between these times, in milliseconds. Each doubling is equally likely, so that some faults end
-/// before a member notices them, and some outlast every timeout of a call.
-const FAULT_MS: [f64; 2] = [100.0, 30_000.0];
-
-/// How long a program may take to end after a random SIGTERM. Then it is killed, as Kubernetes does.
-const KILLED_AFTER: Duration = Duration::from_secs(30);
-
-/// How long a program may take after a random fault until it has its instances again.
-const BACK_WITHIN: Duration = Duration::from_secs(60);
-
-/// The time between two random faults in which calls end that the first has held up.
-const CALM: Duration = Duration::from_secs(1);
+use super::disk::Contents;
+use super::{Simulation, WAIT_MAX};
 
 /// # Faults
 impl Simulation {
@@ -31,7 +16,7 @@ impl Simulation {
     #[track_caller]
     pub fn partition(&mut self, side: impl IntoIterator<Item: AsRef<str>>) {
         let inside = self.indexes(side);
-        self.note_fault(format!("partition of {:?}", self.names(&inside)));
+        self.log.mark(&format!("partition of {:?}", self.names(&inside)));
         with_world(|world| world.network.partition(inside, self.now()));
     }
 
@@ -40,7 +25,7 @@ impl Simulation {
     pub fn cut(&mut self, from: &str, to: &str) {
         let link = (self.index(from), self.index(to));
         with_world(|world| *world.network.faults.cuts.entry(link).or_insert(self.now()));
-        self.note_fault(format!("cut from {from} to {to}"));
+        self.log.mark(&format!("cut from {from} to {to}"));
     }
 
     /// Delays each packet from and to a host. Without this, a packet arrives at the next [`TICK`](super::TICK).
@@ -49,7 +34,7 @@ impl Simulation {
         assert!(latency <= WAIT_MAX, "a latency is at most {WAIT_MAX:?}, not {latency:?}: use partition for more");
         let host = self.index(name);
         with_world(|world| world.network.faults.latencies.insert(host, latency));
-        self.note_fault(format!("latency of {latency:?} at {name}"));
+        self.log.mark(&format!("latency of {latency:?} at {name}"));
     }
 
     /// Loses this share of the packets from and to a host, 0.0 to 1.0. TCP sends each again after 200 ms.
@@ -58,17 +43,27 @@ impl Simulation {
         assert!((0.0..=1.0).contains(&share), "a loss is a share from 0.0 to 1.0, such as 0.05 for 5 %, not {share}");
         let host = self.index(name);
         with_world(|world| world.network.faults.losses.insert(host, share));
-        self.note_fault(format!("loss of {:.0} % at {name}", share * 100.0));
+        self.log.mark(&format!("loss of {:.0} % at {name}", share * 100.0));
     }
 
     /// Ends all partitions, cuts, latency and loss.
     pub fn heal(&mut self) {
         with_world(|world| world.network.heal());
-        self.note_fault("heal".to_owned());
+        self.log.mark("heal");
+    }
+
+    /// Ends the latency, the loss and the cuts of these hosts, and each partition that has one of them on its named side.
+    #[track_caller]
+    pub fn heal_at(&mut self, names: impl IntoIterator<Item: AsRef<str>>) {
+        let hosts = self.indexes(names);
+        with_world(|world| world.network.heal_at(&hosts));
+        self.log.mark(&format!("heal at {:?}", self.names(&hosts)));
     }
 
     /// Ends a program like `kill -9`. Its host goes on, closes its connections, and refuses new ones. For a host that
     /// falls silent, call [`partition`](Self::partition) first.
+    ///
+    /// The destructors of the program run, but what they send, log, or write to the host's [`disk`](Self::disk) is lost.
     #[track_caller]
     pub fn kill(&mut self, name: &str) {
         self.fault_at("kill", name).kill();
@@ -95,7 +90,7 @@ impl Simulation {
         self.fault_at("resume", name).is_paused = false;
     }
 
-    /// Starts the program of a host again, and kills it first if it still runs. The new member has saved nothing.
+    /// Starts the program of a host again, and kills it first if it still runs. The disk stays.
     #[track_caller]
     pub fn restart(&mut self, name: &str) {
         let host = self.fault_at("restart", name);
@@ -103,69 +98,18 @@ impl Simulation {
         host.start();
     }
 
-    /// Runs for at least `time`, with one random fault after another at these hosts: a partition, a one-way cut,
-    /// latency, loss, a kill, SIGTERM or a pause. The seed chooses them.
-    ///
-    /// A fault lasts 0.1 to 30 s, and ends with [`heal`](Self::heal), [`restart`](Self::restart) or
-    /// [`resume`](Self::resume). The next begins a second after the program has its instances again, which
-    /// may take a minute, and the cluster has [settled](Self::settle). So one host is affected at a time, and a service
-    /// with two instances should lose no call that can be repeated.
+    /// Empties the disk of a host, and kills its program first if it still runs.
     #[track_caller]
-    pub fn run_with_faults(&mut self, names: impl IntoIterator<Item: AsRef<str>>, time: Duration) {
-        let victims = self.names(&self.indexes(names));
-        assert!(!victims.is_empty(), "random faults need the name of at least one host");
-        let ends = self.now().saturating_add(time);
-        self.settle();
-        while self.now() < ends {
-            let victim = victims.choose(&mut self.fault_random).expect("there is one");
-            let host = self.index(victim).0;
-            let before = self.hosts[host].progress();
-            self.run_random_fault(victim);
-            self.run_at_most(BACK_WITHIN, |simulation| simulation.hosts[host].progress() >= before);
-            self.settle();
-            self.run_for(CALM);
-        }
-    }
-
-    fn run_random_fault(&mut self, victim: &str) {
-        let [shortest, longest] = FAULT_MS.map(f64::ln);
-        let lasts = Duration::from_millis(self.fault_random.random_range(shortest..longest).exp() as u64);
-        let others: Vec<_> = self.hosts.iter().map(|host| host.name.clone()).filter(|name| **name != *victim).collect();
-        let other = others.choose(&mut self.fault_random).map_or(victim, |name| name);
-        let strength = self.fault_random.random_range(1..=30u32);
-        match self.fault_random.random_range(0..8) {
-            0 => self.partition([victim]),
-            1 => self.cut(victim, other),
-            2 => self.cut(other, victim),
-            3 => self.set_latency(victim, Duration::from_millis(10) * strength),
-            4 => self.set_loss(victim, f64::from(strength) / 100.0),
-            5 => self.pause(victim),
-            6 => self.kill(victim),
-            _ => {
-                self.terminate(victim);
-                self.run_at_most(KILLED_AFTER, |simulation| !simulation.is_running(victim));
-                if self.is_running(victim) {
-                    self.kill(victim);
-                }
-            }
-        }
-        self.run_for(lasts);
-        match &self.hosts[self.index(victim).0] {
-            host if host.is_paused => self.resume(victim),
-            host if host.has_process() => self.heal(),
-            _ => self.restart(victim),
-        }
+    pub fn wipe_disk(&mut self, name: &str) {
+        let host = self.fault_at("wipe of the disk", name);
+        host.kill();
+        with_world(|world| world.hosts[host.index.0].disk.restore(&Contents::default()));
     }
 
     #[track_caller]
     fn fault_at(&mut self, what: &str, name: &str) -> &mut super::host::SimulatedHost {
         let host = self.index(name);
-        self.note_fault(format!("{what} of {name}"));
+        self.log.mark(&format!("{what} of {name}"));
         &mut self.hosts[host.0]
-    }
-
-    fn note_fault(&mut self, what: String) {
-        tracing::info!(target: SIMULATION_LOG, "{what}");
-        self.faults.push((self.now(), what));
     }
 }

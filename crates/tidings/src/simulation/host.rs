@@ -2,16 +2,19 @@
 
 use std::error::Error;
 use std::net::SocketAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use rand::Rng as _;
 
-use super::current::{self, OnHost};
+use super::current::{self, OnHost, ProcessEnd};
 use super::network::HostIndex;
+use super::panics::{HostPanics, quietly};
 use super::thread::{MainFuture, SimulatedThread, main_future};
 use crate::host::machine::DEFAULT_GOSSIP;
+use crate::host::panics::catch_panic;
 use crate::registry::{ALONE_AFTER, ClusterKey};
 use crate::settling::instances_of;
 use crate::{Builder, JoinPolicy, Registry};
@@ -25,6 +28,7 @@ pub(super) struct SimulatedHost {
     pub(super) index: HostIndex,
     pub(super) name: Arc<str>,
     pub(super) is_paused: bool,
+    pub(super) panics: HostPanics,
     program: Program,
     /// The thread of the program, and then those of its members. Empty if no process runs.
     threads: Vec<SimulatedThread>,
@@ -32,7 +36,7 @@ pub(super) struct SimulatedHost {
 
 impl SimulatedHost {
     pub(super) fn new(index: HostIndex, name: Arc<str>, program: Program) -> Self {
-        Self { index, name, is_paused: false, program, threads: Vec::new() }
+        Self { index, name, is_paused: false, panics: HostPanics::default(), program, threads: Vec::new() }
     }
 
     pub(super) fn has_process(&self) -> bool {
@@ -42,10 +46,12 @@ impl SimulatedHost {
     /// Starts a process. Its program begins in the next tick.
     pub(super) fn start(&mut self) {
         let (program, index, name) = (Rc::clone(&self.program), self.index, Arc::clone(&self.name));
+        let panics = self.panics.clone();
         self.add_thread(main_future(async move {
-            let result = program(builder(index, &name)).await;
+            // The hook may have been replaced, and does not see a panic that is passed on.
+            let result = catch_panic(program(builder(index, &name))).await.map_err(|panic| panics.add(&*panic));
             move || {
-                if let Err(error) = result {
+                if let Ok(Err(error)) = result {
                     panic!("the program of {name:?} failed: {error}");
                 }
                 tracing::info!(target: super::SIMULATION_LOG, "the program has ended");
@@ -62,7 +68,7 @@ impl SimulatedHost {
         if self.is_paused {
             return;
         }
-        let on_host = OnHost::enter(self.index);
+        let on_host = OnHost::enter(self.index, &self.panics);
         let mut next = 0;
         while let Some(thread) = self.threads.get_mut(next) {
             let end = thread.run_tick(&on_host);
@@ -72,7 +78,7 @@ impl SimulatedHost {
             match end {
                 None => next += 1,
                 Some(finish) if next == 0 => {
-                    self.end_process();
+                    self.end_process(&on_host, ProcessEnd::Returned);
                     return finish();
                 }
                 Some(finish) => {
@@ -83,19 +89,31 @@ impl SimulatedHost {
         }
     }
 
-    /// Ends the process. Its sockets are closed, and it sends nothing else.
+    /// Ends the process. Its sockets are closed, and nothing else that its destructors do has an effect.
     pub(super) fn kill(&mut self) {
-        let _on_host = OnHost::enter(self.index);
-        self.end_process();
+        let on_host = OnHost::enter(self.index, &HostPanics::default());
+        let contents = current::with_world(|world| world.hosts[self.index.0].disk.contents());
+        self.end_process(&on_host, ProcessEnd::Killed);
+        current::with_world(|world| world.hosts[self.index.0].disk.restore(&contents));
     }
 
-    fn end_process(&mut self) {
+    fn end_process(&mut self, on_host: &OnHost, end: ProcessEnd) {
         self.is_paused = false;
-        current::with_world(|world| world.is_process_over = true);
-        self.threads.drain(..).for_each(SimulatedThread::end);
-        drop(current::with_world(|world| std::mem::take(&mut world.new_threads)));
-        drop(self.take_signal_handlers());
-        current::with_world(|world| world.is_process_over = false);
+        on_host.end_process(end, || {
+            for thread in self.threads.drain(..) {
+                match end {
+                    ProcessEnd::Returned => thread.end(),
+                    ProcessEnd::Killed => drop(quietly(|| catch_unwind(AssertUnwindSafe(|| thread.end())))),
+                }
+            }
+            drop(current::with_world(|world| std::mem::take(&mut world.new_threads)));
+            drop(self.take_signal_handlers());
+        });
+    }
+
+    /// The zone of a member that runs here.
+    pub(super) fn zone(&self) -> Option<Arc<str>> {
+        self.members().into_iter().find_map(|(_, member)| member?.zone())
     }
 
     /// How many members run here, and how many instances they have registered.
@@ -125,7 +143,8 @@ impl SimulatedHost {
     }
 
     fn add_thread(&mut self, main: MainFuture) {
-        self.threads.push(SimulatedThread::new(main, current::with_world(|world| world.random.next_u64())));
+        let seed = current::with_world(|world| world.random.next_u64());
+        self.threads.push(SimulatedThread::new(main, seed, self.panics.clone()));
     }
 }
 

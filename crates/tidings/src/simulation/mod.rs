@@ -31,10 +31,16 @@
 
 pub(crate) mod adapters;
 pub(crate) mod current;
+mod disk;
 mod faults;
 mod host;
 mod log;
 mod network;
+mod panics;
+mod random_faults;
+mod report;
+mod script;
+mod seeds;
 mod sockets;
 pub(crate) mod tcp;
 mod thread;
@@ -42,7 +48,8 @@ pub(crate) mod udp;
 
 use std::cell::Cell;
 use std::error::Error;
-use std::fmt::{self, Write as _};
+use std::fmt;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,6 +63,8 @@ use self::current::{HostFacts, with_world};
 use self::host::{Program, SimulatedHost};
 use self::log::LogLines;
 use self::network::HostIndex;
+use self::script::Script;
+pub use self::seeds::CUT_DOWN_TIME_MAX;
 pub use self::sockets::{TcpListener, TcpStream};
 use crate::registry::Status;
 use crate::settling::unknown_to;
@@ -72,10 +81,7 @@ pub const HOSTS_MAX: usize = 254;
 pub const WAIT_MAX: Duration = Duration::from_secs(600);
 
 /// How many log lines a simulation keeps.
-pub const LOG_LINES_MAX: usize = 10_000;
-
-/// How many of them a failure prints.
-const PRINTED_LINES_MAX: usize = 60;
+pub const LOG_LINES_MAX: usize = 1_000_000;
 
 /// The views count as settled if they are right twice in a row, this long apart. A new program needs some ticks to
 /// start its member and to register.
@@ -85,13 +91,17 @@ const SIMULATION_LOG: &str = "tidings::simulation";
 
 /// Hosts, their programs and the network between them. It runs on the thread of a plain `#[test]`.
 ///
-/// Its methods panic as assertions do: if a program fails or panics, if a wait takes too long, or if no host has a
-/// name. At any panic of the test, it prints its seed, its faults and the end of its log.
+/// Its methods panic as assertions do: if a program fails, at any panic on a host, if a wait takes too long, or if no
+/// host has a name. At any panic of the test, it prints its seed, and its log at each fault and at the end.
 pub struct Simulation {
     seed: u64,
     hosts: Vec<SimulatedHost>,
-    /// Each fault so far, with its time.
-    faults: Vec<(Duration, String)>,
+    /// The random faults so far.
+    played: Script,
+    faults_drawn: usize,
+    /// The faults that a repeated run plays in place of random ones.
+    to_play: Option<Script>,
+    allowed_panics: Vec<String>,
     /// Apart from that of the hosts, so that a change of a program does not change the order of the faults.
     fault_random: Xoshiro256PlusPlus,
     log: LogLines,
@@ -109,15 +119,18 @@ impl Simulation {
         let is_async = tokio::runtime::Handle::try_current().is_ok();
         assert!(!is_async, "a simulation has its own runtimes: use #[test], and not #[tokio::test]");
         current::begin(seed);
+        panics::install_hook();
         let log = LogLines::default();
         let subscriber = Some(log.collect(Level::INFO));
         let fault_random = Xoshiro256PlusPlus::seed_from_u64(!seed);
-        Self { seed, hosts: Vec::new(), faults: Vec::new(), fault_random, log, subscriber }
+        let (hosts, played, faults_drawn, to_play, allowed_panics) = Default::default();
+        Self { seed, hosts, played, faults_drawn, to_play, allowed_panics, fault_random, log, subscriber }
     }
 
-    /// Runs a test with each of these seeds, such as `0..100`. It stops at the first that fails.
-    pub fn for_seeds(seeds: impl IntoIterator<Item = u64>, mut test: impl FnMut(&mut Self)) {
-        seeds.into_iter().for_each(|seed| test(&mut Self::new(seed)));
+    /// Lets the test go on after each panic on a host whose message contains this text. The panic ends its task, or
+    /// the program if it is in the host's function.
+    pub fn allow_panics(&mut self, text: &str) {
+        self.allowed_panics.push(text.to_owned());
     }
 
     /// Adds a host, at any time. `program` is its `main`: it begins in the next tick, and again at each
@@ -160,6 +173,13 @@ impl Simulation {
             Some(member) => member,
             None => panic!("no member runs on {name:?}: let its program start the builder, and call settle first"),
         }
+    }
+
+    /// The folder that is the [`disk`] of a host.
+    #[track_caller]
+    pub fn disk(&self, name: &str) -> PathBuf {
+        let host = self.index(name);
+        with_world(|world| world.hosts[host.0].disk.path().to_owned())
     }
 
     #[track_caller]
@@ -225,14 +245,16 @@ impl Simulation {
     #[track_caller]
     pub fn settle(&mut self) {
         let (ends, mut was_settled) = (self.now() + WAIT_MAX, false);
+        self.played.settles_since = Some(self.now());
         loop {
             self.run_for(COMPARE_EVERY);
             match self.outdated_view() {
-                None if was_settled => return,
+                None if was_settled => break,
                 Some(what) if self.now() >= ends => panic!("after {WAIT_MAX:?}, {what}"),
                 outdated => was_settled = outdated.is_none(),
             }
         }
+        self.played.settles_since = None;
     }
 
     /// Returns whether `is_done` has ended the run.
@@ -242,7 +264,13 @@ impl Simulation {
             if self.now() >= ends {
                 return false;
             }
-            self.hosts.iter_mut().for_each(SimulatedHost::run_tick);
+            for host in &mut self.hosts {
+                host.run_tick();
+                let is_allowed = |message: &str| self.allowed_panics.iter().any(|text| message.contains(text));
+                if let Some(message) = host.panics.take().into_iter().find(|message| !is_allowed(message)) {
+                    panic!("{}", panics::failure_text(&host.name, &message));
+                }
+            }
             let next = self.now() + TICK;
             current::begin_tick(next);
             with_world(|world| world.network.carry(next));
@@ -278,7 +306,7 @@ impl Simulation {
 impl Simulation {
     /// The last [`LOG_LINES_MAX`] lines that the hosts have logged with `tracing`, with their times and hosts.
     pub fn log(&self) -> String {
-        self.log.last(LOG_LINES_MAX)
+        self.log.with_marks().0.concat()
     }
 
     /// Keeps the log lines up to this level from now on; default `INFO`.
@@ -292,30 +320,16 @@ impl Simulation {
     pub fn trace_hash(&self) -> u64 {
         with_world(|world| world.network.trace_hash)
     }
-
-    fn failure_report(&self) -> String {
-        let mut report =
-            format!("\nThe end of the simulation's log:\n{}\nIts faults:\n", self.log.last(PRINTED_LINES_MAX));
-        for (at, what) in &self.faults {
-            let _ = writeln!(report, "{:9.3}s {what}", at.as_secs_f64());
-        }
-        let (seed, at) = (self.seed, self.now().as_secs_f64());
-        let _ = writeln!(
-            report,
-            "\nSeed {seed} failed at {at:.3}s. Simulation::new({seed}) or for_seeds([{seed}], ..) repeats it."
-        );
-        if !cfg!(tokio_unstable) {
-            report += "For an exact repetition, build with RUSTFLAGS=\"--cfg tokio_unstable\".\n";
-        }
-        report
-    }
 }
 
 impl Drop for Simulation {
     fn drop(&mut self) {
         if std::thread::panicking() {
             // Only this macro is captured with the output of the test.
-            eprintln!("{}", self.failure_report());
+            let (report, seed, at) = (self.evidence().report(), self.seed, self.now());
+            eprintln!(
+                "{report}\nSeed {seed} failed at {at:.3?}. for_seeds([{seed}], ..) checks whether that repeats.\n"
+            );
         }
         self.hosts.iter_mut().for_each(SimulatedHost::kill);
         self.hosts.clear();
@@ -333,6 +347,16 @@ impl fmt::Debug for Simulation {
 /// hosts. Two hosts may differ by one [`TICK`].
 pub fn now() -> Duration {
     current::now()
+}
+
+/// The folder that is the disk of this host. It outlasts each restart, and is removed with the simulation. Any
+/// [`data_dir`](Builder::data_dir) of a member lies in it.
+///
+/// # Panics
+/// Outside a simulated host.
+pub fn disk() -> PathBuf {
+    assert!(current::is_simulated(), "only a simulated host has this disk: in a test, use Simulation::disk");
+    with_world(|world| world.hosts[current::host().0].disk.path().to_owned())
 }
 
 /// Completes when the test sends SIGTERM to this host, for a program that catches the signal itself.

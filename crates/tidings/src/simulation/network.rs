@@ -127,6 +127,10 @@ impl Network {
     /// A new host is on the outer side of every partition.
     pub(super) fn add_host(&mut self, new: HostIndex) {
         self.hosts.insert(new);
+        self.renew_partitions();
+    }
+
+    fn renew_partitions(&mut self) {
         for (side, since) in self.faults.partitions.clone() {
             self.partition(side, since);
         }
@@ -151,6 +155,18 @@ impl Network {
 
     pub(super) fn heal(&mut self) {
         self.faults = NetworkFaults::default();
+        self.in_flight.append(&mut self.held);
+    }
+
+    pub(super) fn heal_at(&mut self, hosts: &[HostIndex]) {
+        let is_healed = |host: &HostIndex| hosts.contains(host);
+        let NetworkFaults { cuts, partitions, latencies, losses } = &mut self.faults;
+        let ended: Vec<_> = partitions.extract_if(.., |side, _| side.iter().any(is_healed)).collect();
+        let is_across = |(from, to): &Link| ended.iter().any(|(side, _)| side.contains(from) != side.contains(to));
+        cuts.retain(|link, _| !is_healed(&link.0) && !is_healed(&link.1) && !is_across(link));
+        latencies.retain(|host, _| !is_healed(host));
+        losses.retain(|host, _| !is_healed(host));
+        self.renew_partitions();
         self.in_flight.append(&mut self.held);
     }
 

@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::current::{is_simulated, look_up};
+use super::current::{is_killed, is_simulated, look_up};
 use super::tcp::{SimulatedListener, SimulatedStream};
 
 #[derive(Debug)]
@@ -120,10 +120,11 @@ impl TcpStream {
         if let Socket::Real(real) = &self.0 { Some(real) } else { None }
     }
 
-    fn writing(&mut self) -> Pin<&mut dyn AsyncWrite> {
+    fn writing(&mut self) -> io::Result<Pin<&mut dyn AsyncWrite>> {
         match &mut self.0 {
-            Socket::Real(real) => Pin::<&mut tokio::net::TcpStream>::new(real),
-            Socket::Simulated(simulated) => simulated.writing(),
+            Socket::Real(real) => Ok(Pin::<&mut tokio::net::TcpStream>::new(real)),
+            Socket::Simulated(_) if is_killed() => Err(io::ErrorKind::BrokenPipe.into()),
+            Socket::Simulated(simulated) => Ok(simulated.writing()),
         }
     }
 }
@@ -139,7 +140,7 @@ impl AsyncRead for TcpStream {
 
 impl AsyncWrite for TcpStream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.get_mut().writing().poll_write(cx, bytes)
+        self.get_mut().writing()?.poll_write(cx, bytes)
     }
 
     fn poll_write_vectored(
@@ -147,7 +148,7 @@ impl AsyncWrite for TcpStream {
         cx: &mut Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.get_mut().writing().poll_write_vectored(cx, parts)
+        self.get_mut().writing()?.poll_write_vectored(cx, parts)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -159,7 +160,7 @@ impl AsyncWrite for TcpStream {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.get_mut().writing().poll_shutdown(cx)
+        self.get_mut().writing()?.poll_shutdown(cx)
     }
 }
 

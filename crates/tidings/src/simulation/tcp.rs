@@ -5,8 +5,9 @@
 //!   with the numbers of the two hosts.
 //! - It does not acknowledge a repeated segment. So it never repeats one, and the network only delays segments.
 //! - A full receive buffer stalls a connection for ever. So that buffer has no limit, and neither has the backlog.
+//! - A closed socket takes data for ever. So this module resets its connection at the first data, as Linux does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -37,6 +38,20 @@ fn link_of(alias: IpAddr) -> Link {
     (HostIndex(alias.octets()[1].into()), HostIndex(alias.octets()[2].into()))
 }
 
+/// The hosts of a connection, and the own and the other port in the shared kernel.
+type Connection = (Link, u16, u16);
+
+/// The segment that resets the own end of a connection, with its link.
+fn reset_of(((own, other), dst_port, src_port): Connection) -> (Link, Segment) {
+    let flags = TcpFlags { rst: true, ..TcpFlags::default() };
+    let reset = TcpSegment { src_port, dst_port, seq: 0, ack: 0, flags, window: 0, payload: Default::default() };
+    ((other, own), Segment(reset))
+}
+
+const fn other_end(((own, other), own_port, other_port): Connection) -> Connection {
+    ((other, own), other_port, own_port)
+}
+
 pub(super) struct Segment(TcpSegment);
 
 impl Segment {
@@ -51,8 +66,12 @@ pub(super) struct TcpKernel {
     identity: Arc<()>,
     /// The address of each listener on its host, and its port in the shared kernel.
     listeners: BTreeMap<(HostIndex, u16), (SocketAddr, u16)>,
-    /// The connections that end if the other side is silent, by their hosts and ports in the shared kernel.
-    silence_limits: BTreeMap<(Link, u16, u16), Duration>,
+    /// The connections that end if the other side is silent.
+    silence_limits: BTreeMap<Connection, Duration>,
+    /// The connections whose own end is closed, while the other one is not.
+    closed: BTreeSet<Connection>,
+    /// The resets that have yet to be sent.
+    resets: Vec<(Link, Segment)>,
     /// Whether a socket was used since the segments were last taken.
     is_used: bool,
 }
@@ -66,37 +85,46 @@ impl TcpKernel {
             .retx_threshold(u32::MAX);
         let mut net = Net::with_config(config);
         net.add_host(KERNEL);
-        let (listeners, silence_limits) = Default::default();
-        Self { kernel: net.enter(), identity: Arc::new(()), listeners, silence_limits, is_used: false }
+        let (listeners, silence_limits, closed, resets) = Default::default();
+        Self { kernel: net.enter(), identity: Arc::new(()), listeners, silence_limits, closed, resets, is_used: false }
     }
 
-    pub(super) fn take_segments(&mut self) -> impl Iterator<Item = (Link, Segment)> + use<> {
+    pub(super) fn take_segments(&mut self) -> Vec<(Link, Segment)> {
         let mut packets = Vec::new();
         if std::mem::take(&mut self.is_used) {
             self.kernel.egress_all(&mut packets);
         }
-        packets.into_iter().filter_map(|packet| match packet.payload {
+        let segments = packets.into_iter().filter_map(|packet| match packet.payload {
             Transport::Tcp(segment) => Some((link_of(packet.dst), Segment(segment))),
             Transport::Udp(_) => None,
-        })
+        });
+        let mut segments: Vec<_> = segments.chain(self.resets.drain(..)).collect();
+        // A runtime that ends closes its sockets in an order that depends on all earlier tasks of the process.
+        segments.sort_by_key(|(link, segment)| (*link, segment.ports()));
+        segments
     }
 
     pub(super) fn deliver(&mut self, (from, to): Link, Segment(segment): Segment) {
+        let connection = ((to, from), segment.dst_port, segment.src_port);
+        if !segment.payload.is_empty() && self.closed.contains(&connection) {
+            self.resets.push(reset_of(other_end(connection)));
+            return self.reset(connection);
+        }
         self.is_used = true;
         self.kernel.deliver(Packet { src: alias((to, from)), dst: KERNEL, ttl: 64, payload: Transport::Tcp(segment) });
     }
 
     /// Resets the own end of the connections that are silent for too long, as keepalive does.
     pub(super) fn end_silent_connections(&mut self, silence_of: impl Fn(Link) -> Option<Duration>) {
-        let is_over = |((link, ..), limit): &(&(Link, u16, u16), &Duration)| silence_of(*link) >= Some(**limit);
+        let is_over = |((link, ..), limit): &(&Connection, &Duration)| silence_of(*link) >= Some(**limit);
         let silent: Vec<_> = self.silence_limits.iter().filter(is_over).map(|(connection, _)| *connection).collect();
-        for connection @ ((own, other), dst_port, src_port) in silent {
-            self.silence_limits.remove(&connection);
-            let flags = TcpFlags { rst: true, ..TcpFlags::default() };
-            let reset =
-                TcpSegment { src_port, dst_port, seq: 0, ack: 0, flags, window: 0, payload: Default::default() };
-            self.deliver((other, own), Segment(reset));
-        }
+        silent.into_iter().for_each(|connection| self.reset(connection));
+    }
+
+    fn reset(&mut self, connection: Connection) {
+        self.silence_limits.remove(&connection);
+        let (link, reset) = reset_of(connection);
+        self.deliver(link, reset);
     }
 }
 
@@ -178,8 +206,7 @@ impl Drop for SimulatedListener {
 pub(super) struct SimulatedStream {
     pub(super) local: SocketAddr,
     pub(super) peer: SocketAddr,
-    /// The hosts, and the own and the other port in the shared kernel.
-    connection: (Link, u16, u16),
+    connection: Connection,
     socket: KernelSocket<shim::TcpStream>,
 }
 
@@ -207,6 +234,7 @@ impl SimulatedStream {
     fn new(stream: shim::TcpStream, link: Link, port: Option<u16>, peer: SocketAddr) -> io::Result<Self> {
         let connection = (link, stream.local_addr()?.port(), stream.peer_addr()?.port());
         let local = SocketAddr::new(link.0.ip(), port.unwrap_or(connection.1));
+        with_kernel(|kernel| kernel.closed.remove(&connection));
         Ok(Self { local, peer, connection, socket: KernelSocket::new(stream) })
     }
 
@@ -234,6 +262,9 @@ impl Drop for SimulatedStream {
     fn drop(&mut self) {
         self.socket.at_home(|kernel| {
             kernel.silence_limits.remove(&self.connection);
+            if !kernel.closed.remove(&other_end(self.connection)) {
+                kernel.closed.insert(self.connection);
+            }
         });
     }
 }

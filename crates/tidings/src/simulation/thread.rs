@@ -12,6 +12,10 @@ use tokio::time::{Instant, advance, sleep_until};
 
 use super::TICK;
 use super::current::{self, OnHost};
+use super::panics::HostPanics;
+
+/// How long a thread that ends waits, in real time, for blocking work that its destructors have begun.
+const BLOCKING_WORK_ENDS_WITHIN: Duration = Duration::from_secs(1);
 
 /// What is left to do once the runtime of a thread has ended.
 pub(super) type ThreadEnd = Box<dyn FnOnce()>;
@@ -34,8 +38,9 @@ pub(super) struct SimulatedThread {
 
 impl SimulatedThread {
     #[cfg_attr(not(tokio_unstable), expect(unused_variables, reason = "only an unstable function takes a seed"))]
-    pub(super) fn new(main: MainFuture, seed: u64) -> Self {
+    pub(super) fn new(main: MainFuture, seed: u64, panics: HostPanics) -> Self {
         let mut builder = Builder::new_current_thread();
+        builder.on_thread_start(move || panics.collect());
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
         let runtime = builder.enable_time().start_paused(true).build().expect("it needs nothing of the system");
@@ -82,6 +87,6 @@ impl SimulatedThread {
         let entered = self.runtime.enter();
         drop(self.futures);
         drop(entered);
-        self.runtime.shutdown_background();
+        self.runtime.shutdown_timeout(BLOCKING_WORK_ENDS_WITHIN);
     }
 }

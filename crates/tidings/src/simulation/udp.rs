@@ -90,11 +90,9 @@ impl SimulatedPort {
         let receiver = self.host.route_to(to.ip()).ok_or(io::ErrorKind::NetworkUnreachable)?;
         let from = SocketAddr::new(if to.ip().is_loopback() { to.ip() } else { self.host.ip() }, self.local.port());
         let datagram = Datagram { from, to, bytes: bytes.to_vec(), is_refusal: false };
-        current::with_world(|world| {
-            if !world.is_process_over {
-                world.network.send((self.host, receiver), Packet::Udp(datagram));
-            }
-        });
+        if !current::is_process_over() {
+            current::with_world(|world| world.network.send((self.host, receiver), Packet::Udp(datagram)));
+        }
         Ok(())
     }
 

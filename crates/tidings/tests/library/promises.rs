@@ -22,7 +22,8 @@ async fn a_member_logs_its_start_its_join_the_services_that_it_uses_and_its_drai
     let log = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{log}");
 
-    let lines: Vec<_> = log.lines().filter(|line| line.contains("member=shop")).collect();
+    let lines: Vec<_> =
+        log.lines().filter(|line| line.contains("member=shop") && !line.contains("the member")).collect();
     let expected = [
         "started member=shop cluster=test-",
         "joined the cluster",

@@ -1,5 +1,6 @@
 //! Publishes the events of a node: to the view, to the log, and to all callers that wait for an event.
 
+mod absence_log;
 mod lifecycle_log;
 
 use std::net::IpAddr;
@@ -7,11 +8,12 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
+use self::absence_log::AbsenceLog;
 use self::lifecycle_log::LifecycleLog;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
 use crate::host::interfaces;
-use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
+use tidings_core::effect::{DeliveryResult, Event, GoneReason, InputError, KeyProblem, Report, Warning};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::sorted_map::{SortedMap, SortedSet};
@@ -26,6 +28,7 @@ pub(super) struct EventPublisher {
     own_ip: Option<IpAddr>,
     bridges: OwnBridges,
     lifecycle: LifecycleLog,
+    absences: AbsenceLog,
     shared: Arc<SharedDriverState>,
     unpublished: Vec<Report>,
     /// Callers that wait until a member is forgotten.
@@ -49,6 +52,7 @@ impl EventPublisher {
             own_ip: None,
             bridges: OwnBridges::default(),
             lifecycle: LifecycleLog::start(&shared),
+            absences: AbsenceLog::new(shared.clock.now()),
             shared,
             unpublished: Vec::new(),
             forget_waiters: SortedMap::new(),
@@ -103,6 +107,9 @@ impl EventPublisher {
         self.view.set_time(now);
         for report in &events {
             self.view.apply_report(report);
+            if let Report::Down { owner, reason: GoneReason::OwnerRestarted, .. } = report {
+                self.shared.restarts.note(*owner, now);
+            }
             let Report::Event(event) = report else { continue };
             log(event, &self.shared);
             if let Event::MemberLeft(member) | Event::MemberForgotten(member) = event {
@@ -124,6 +131,7 @@ impl EventPublisher {
                 Event::Fatal(fatal) => self.stop = Some(StopReason::Fatal(fatal.clone())),
                 Event::MemberUp(_) | Event::MemberChanged(_) | Event::MemberDown(_) | Event::MemberLeft(_) => {
                     self.members_changed = true;
+                    self.absences.note(self.shared.clock.now(), &self.shared.name, event);
                 }
                 Event::MemberForgotten(member) => {
                     self.members_changed = true;

@@ -134,12 +134,12 @@ impl OwnershipRules {
     }
 
     /// Begins the grace of workers that have started again since the last decision. A fast restart erases the instance
-    /// before any member misses it. The earlier start may be forgotten before the name of the new one is known.
-    pub(super) fn note_restarts(&mut self, members: &Members, was_forgotten: impl Fn(&Member) -> bool, now: Time) {
+    /// before any member misses it. The earlier start may be known to have ended before the name of the new one is known.
+    pub(super) fn note_restarts(&mut self, members: &Members, has_ended: impl Fn(&Member) -> bool, now: Time) {
         let starts: BTreeMap<_, _> = members.iter().map(|member| (&member.name, member.peer.nonce)).collect();
         let is_replaced = |member: &Member| starts.get(&member.name).is_some_and(|nonce| *nonce != member.peer.nonce);
         for one in
-            std::mem::take(&mut self.served).iter().filter(|one| is_replaced(&one.member) || was_forgotten(&one.member))
+            std::mem::take(&mut self.served).iter().filter(|one| is_replaced(&one.member) || has_ended(&one.member))
         {
             self.absences.entry(InstanceRef::of(one)).or_insert_with(|| Absence::of(one, now + self.grace));
         }

@@ -12,6 +12,7 @@ use crate::NODE_LOG;
 use crate::driver::{SharedDriverState, WeakDriverHandle};
 use crate::registry::{Registry, ServiceWatch};
 use crate::select::Selector;
+use tidings_core::membership::Member;
 use tidings_core::time::Time;
 use tidings_core::view::{Service, StopReason, ViewControl, ViewReader};
 
@@ -171,7 +172,8 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         let name = self.watch.current().name();
         let service = self.reader.service(name).unwrap_or_else(|| Arc::new(Service::empty(name)));
         let surplus_before = self.rules.surplus();
-        self.rules.note_restarts(&self.reader.members(), |member| self.shared.was_forgotten(member), now);
+        let has_ended = |one: &Member| self.shared.was_forgotten(one) || self.shared.restarts.has(one.peer.id, now);
+        self.rules.note_restarts(&self.reader.members(), has_ended, now);
         let decision = self.rules.decide(&service, self.owned.me(), now);
         let me = self.owned.me();
         let own = service.all().iter().filter(|one| one.member.peer.id == me && self.rules.is_worker(one));

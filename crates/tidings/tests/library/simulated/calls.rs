@@ -42,7 +42,7 @@ struct Calls {
 }
 
 async fn serve(builder: Builder, ledger: Ledger) -> Ended {
-    let registry = builder.start().await?;
+    let registry = builder.data_dir("member").start().await?;
     let (http, grpc) = (TcpListener::bind("0.0.0.0:80").await?, TcpListener::bind("0.0.0.0:81").await?);
     let _http = registry.register(Instance::new("http", http.local_addr()?)?).await?;
     let _grpc = registry.register(Instance::new("grpc", grpc.local_addr()?)?).await?;
@@ -138,6 +138,16 @@ fn a_drain_loses_no_call() {
 fn calls_under_random_faults(simulation: &mut Simulation) {
     let ledger = add_hosts(simulation, &SERVERS[..2], true);
     simulation.run_with_faults(&SERVERS[..2], secs(40));
+    expect_no_loss(simulation, &ledger);
+}
+
+fn calls_under_overlapping_faults(simulation: &mut Simulation) {
+    let ledger = add_hosts(simulation, &SERVERS, true);
+    simulation.run_with_overlapping_faults(SERVERS, secs(40), 2);
+    expect_no_loss(simulation, &ledger);
+}
+
+fn expect_no_loss(simulation: &mut Simulation, ledger: &Ledger) {
     simulation.run_for(secs(3));
     let calls = ledger.0.lock().unwrap();
     let lost: Vec<_> = calls.failed.iter().filter(|(kind, _)| *kind != Kind::Post).collect();
@@ -147,7 +157,12 @@ fn calls_under_random_faults(simulation: &mut Simulation) {
 
 #[test]
 fn one_faulty_instance_loses_no_call_that_can_be_repeated_and_no_other_runs_twice() {
-    Simulation::for_seeds(seeds(), calls_under_random_faults);
+    Simulation::for_seeds_in_parallel(seeds(), calls_under_random_faults);
+}
+
+#[test]
+fn two_faulty_instances_of_three_lose_no_such_call_either() {
+    Simulation::for_seeds_in_parallel(seeds(), calls_under_overlapping_faults);
 }
 
 #[test]
@@ -170,7 +185,7 @@ fn a_seed_repeats_its_history() {
     for seed in seeds() {
         let [first, second] = [(); 2].map(|()| {
             let mut simulation = Simulation::new(seed);
-            calls_under_random_faults(&mut simulation);
+            calls_under_overlapping_faults(&mut simulation);
             (simulation.trace_hash(), simulation.log())
         });
         assert_eq!(first, second, "seed {seed}");

@@ -12,18 +12,13 @@ use tidings::{Builder, Registry};
 use tidings_test_support::cluster;
 use tokio::time::{Instant, sleep};
 
-use super::{Ended, cluster_of, idle, listed, ms, secs};
+use super::{Ended, cluster_of, idle, listed, ms, panic_of, secs};
 
 type Setting = fn(Builder) -> Builder;
 type Action = fn(&mut Simulation);
 
 fn healthy_at(simulation: &Simulation, name: &str) -> usize {
     simulation.member(name).lookup("web").map_or(0, |web| web.healthy().len())
-}
-
-fn panic_of(test: impl FnOnce(&mut Simulation)) -> String {
-    let panic = catch_unwind(AssertUnwindSafe(|| test(&mut Simulation::new(1)))).expect_err("it panics");
-    panic.downcast_ref::<String>().cloned().unwrap_or_else(|| panic.downcast_ref::<&str>().unwrap().to_string())
 }
 
 #[test]
@@ -142,8 +137,7 @@ fn a_failed_join_has_its_diagnosis() {
 
 #[test]
 fn what_cannot_be_simulated_is_refused() {
-    let settings: [(&str, Setting); 4] = [
-        ("data_dir", |it| it.data_dir("state")),
+    let settings: [(&str, Setting); 3] = [
         ("record", |it| it.record("file", 9_999)),
         ("identity", |it| it.identity("identity")),
         ("a join target with srv:, file: or exec:", |it| it.join(["exec:true"])),
@@ -172,7 +166,8 @@ fn what_cannot_be_simulated_is_refused() {
 
 #[test]
 fn a_mistake_in_the_test_says_what_to_do() {
-    let mistakes: [(Action, &str); 8] = [
+    let mistakes: [(Action, &str); 9] = [
+        (|it| it.run_with_overlapping_faults(["a"], secs(1), 0), "at least 1 host that may be out"),
         (|it| it.set_latency("a", std::time::Duration::MAX), "a latency is at most 600s"),
         (|it| it.kill("b"), "has no host \"b\", only [\"a\"]"),
         (|it| it.host("a", idle), "two hosts are named \"a\""),

@@ -3,11 +3,14 @@
 mod balancers;
 mod callers;
 mod calls;
+mod disks;
 mod drains;
+mod failures;
 mod hosts;
 mod keys;
 mod messaging;
 mod network;
+mod overlapping;
 mod pauses;
 mod preferences;
 mod shards;
@@ -16,6 +19,7 @@ mod survival;
 use std::error::Error;
 use std::future::pending;
 use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use tidings::simulation::Simulation;
@@ -36,6 +40,11 @@ fn seeds() -> Range<u64> {
     let Ok(text) = std::env::var("HISTORY_SEEDS") else { return 0..3 };
     let (first, end) = text.split_once("..").expect("HISTORY_SEEDS is FIRST..END");
     first.parse().expect("a number")..end.parse().expect("a number")
+}
+
+fn panic_of(test: impl FnOnce(&mut Simulation)) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(|| test(&mut Simulation::new(1)))).expect_err("it panics");
+    panic.downcast_ref::<String>().cloned().unwrap_or_else(|| panic.downcast_ref::<&str>().unwrap().to_string())
 }
 
 /// A program that only runs its member.

@@ -79,10 +79,15 @@ struct History {
 
 impl History {
     fn new(seed: u64) -> Self {
+        Self::with_disks_if(seed % 2 == 1, seed)
+    }
+
+    fn with_disks_if(has_disks: bool, seed: u64) -> Self {
         let (mut simulation, owned) = (Simulation::new(seed), Owned::default());
         for name in WORKERS {
             let owned = owned.clone();
-            simulation.host(name, async move |builder| work(builder, name, owned.clone()).await);
+            let with_disk = move |builder: Builder| if has_disks { builder.data_dir("member") } else { builder };
+            simulation.host(name, async move |builder| work(with_disk(builder), name, owned.clone()).await);
         }
         simulation.host("caller", idle);
         simulation.settle();
@@ -206,6 +211,8 @@ fn the_guarantees_for_sharded_workers_hold() {
             }
             history.recover();
         }
+        history.simulation.run_with_overlapping_faults(WORKERS, secs(15), 3);
+        history.recover();
     }
 }
 
@@ -217,12 +224,14 @@ fn no_call_moves_while_a_restart_spreads() {
     history.recover();
 }
 
-/// With this seed, workers forget the earlier start before they know the name of the new one.
+/// With this seed, workers lose the earlier start before they know the name of the new one.
 #[test]
 fn no_key_moves_in_an_instant_restart() {
-    let mut history = History::new(71);
-    history.return_within_the_grace("c", &["a", "b", "d", "e"], true, Duration::ZERO);
-    history.recover();
+    for has_disks in [false, true] {
+        let mut history = History::with_disks_if(has_disks, 71);
+        history.return_within_the_grace("c", &["a", "b", "d", "e"], true, Duration::ZERO);
+        history.recover();
+    }
 }
 
 #[test]
