@@ -144,7 +144,12 @@ impl OwnAddress {
         if self.is_local(from) || (self.is_guest(from) && !self.is_only_local()) {
             return;
         }
-        let is_new = self.answered[usize::from(from.is_ipv6())].replace(from) != Some(from);
+        let last = &mut self.answered[usize::from(from.is_ipv6())];
+        // The list may lack an address that this machine has just got.
+        let is_new = *last != Some(from) && interfaces::is_foreign(from);
+        if is_new {
+            *last = Some(from);
+        }
         if is_new || now.since(self.listed_at) >= ADDRESS_GONE_CHECK_EVERY {
             self.refresh(now);
         }

@@ -88,6 +88,15 @@ fn an_address_that_was_only_stated_is_not_settled() {
 }
 
 #[test]
+fn an_own_address_that_is_not_listed_yet_is_no_other_machine() {
+    for own_ip in interfaces::ips() {
+        let mut own = OwnAddress::with(SavedAddress::default());
+        own.note_sender(Time::ZERO, own_ip);
+        assert_eq!(own.answered, [None; 2], "{own_ip}");
+    }
+}
+
+#[test]
 fn a_saved_bridge_gives_way() {
     assert_eq!(OwnAddress::with(settled_at(BRIDGE)).follows(["172.17.0.1", "172.17.0.1 10.0.0.1"]), [BRIDGE, PRIVATE]);
 }
