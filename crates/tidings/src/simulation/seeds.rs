@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::report::Evidence;
-use super::script::{HasNotFailed, Script};
+use super::script::{FaultNumber, HasNotFailed, Script};
 use super::{Simulation, panics};
 use crate::host::panics::panic_text;
 
@@ -122,26 +122,28 @@ fn why_runs_differ() -> String {
     format!("{unseeded}{WHY_RUNS_DIFFER}")
 }
 
-/// Leaves out ever smaller groups of faults while the failure remains. Also returns whether it had the time to try
-/// each remaining one.
+/// Leaves out faults while the failure remains. Also returns whether it had the time to try all that it would.
 fn cut_down(
     mut fewest: Failure,
     deadline: Instant,
     repeat: &mut impl FnMut(Script) -> Option<Failure>,
 ) -> (Failure, bool) {
-    let mut size = fewest.script.faults().len().div_ceil(2).max(1);
     loop {
-        let before = fewest.script.faults();
-        for group in before.chunks(size) {
-            if Instant::now() >= deadline {
-                return (fewest, false);
-            }
-            fewest = repeat(fewest.script.without(group)).unwrap_or(fewest);
+        let groups = groups_to_leave_out(&fewest.script.faults());
+        let mut in_time = groups.iter().take_while(|_| Instant::now() < deadline);
+        match in_time.find_map(|group| repeat(fewest.script.without(group))) {
+            Some(fewer) => fewest = fewer,
+            None => return (fewest, Instant::now() < deadline),
         }
-        let remaining = fewest.script.faults().len();
-        if size == 1 && remaining == before.len() {
-            return (fewest, true);
-        }
-        size = size.min(remaining).div_ceil(2).max(1);
     }
+}
+
+/// Halves, quarters and so on down to single faults, and then any two.
+fn groups_to_leave_out(faults: &[FaultNumber]) -> Vec<Vec<FaultNumber>> {
+    let half = |size: &usize| (*size > 1).then(|| size.div_ceil(2));
+    let sizes = std::iter::successors(half(&faults.len()).or(Some(1)), half);
+    let runs = sizes.flat_map(|size| faults.chunks(size)).map(<[_]>::to_vec);
+    let pairs =
+        faults.iter().flat_map(|one| faults.iter().filter(move |other| one < *other).map(|other| vec![*one, *other]));
+    runs.chain(pairs).collect()
 }

@@ -63,10 +63,10 @@ async fn serve(builder: Builder, ledger: Ledger) -> Ended {
 }
 
 /// Begins ten calls a second, of each kind in turn.
-async fn call(builder: Builder, ledger: Ledger, is_grpc_idempotent: bool) -> Ended {
+async fn call(builder: Builder, ledger: Ledger, is_grpc_idempotent: bool, retries: usize) -> Ended {
     let registry = builder.start().await?;
-    let (http, grpc) =
-        (registry.service("http").with_deadline(DEADLINE), registry.service("grpc").with_deadline(DEADLINE));
+    let [http, grpc] =
+        ["http", "grpc"].map(|name| registry.service(name).with_deadline(DEADLINE).with_retries(retries));
     tokio::try_join!(http.wait_ready(DEADLINE), grpc.wait_ready(DEADLINE))?;
     let (http, grpc) = (HttpClient::new(http), HealthClient::new(Channel::new(grpc)));
     for (number, kind) in [Kind::Get, Kind::Post, Kind::Grpc].into_iter().cycle().enumerate() {
@@ -99,14 +99,14 @@ async fn call(builder: Builder, ledger: Ledger, is_grpc_idempotent: bool) -> End
     Ok(())
 }
 
-fn add_hosts(simulation: &mut Simulation, servers: &[&str], is_grpc_idempotent: bool) -> Ledger {
+fn add_hosts(simulation: &mut Simulation, servers: &[&str], is_grpc_idempotent: bool, retries: usize) -> Ledger {
     let ledger = Ledger::default();
     for name in servers {
         let ledger = ledger.clone();
         simulation.host(name, async move |builder| serve(builder, ledger.clone()).await);
     }
     let of_caller = ledger.clone();
-    simulation.host("shop", async move |builder| call(builder, of_caller.clone(), is_grpc_idempotent).await);
+    simulation.host("shop", async move |builder| call(builder, of_caller.clone(), is_grpc_idempotent, retries).await);
     simulation.settle();
     ledger
 }
@@ -116,7 +116,7 @@ fn a_drain_loses_no_call() {
     for seed in seeds() {
         let mut simulation = Simulation::new(seed);
         let servers = &SERVERS[..2 + seed as usize % 2];
-        let ledger = add_hosts(&mut simulation, servers, false);
+        let ledger = add_hosts(&mut simulation, servers, false, 2);
         for round in 0..6 {
             let draw = |what: &str, below: u64| key_hash(format!("{seed} {round} {what}").as_bytes()) % below;
             let server = servers[draw("server", servers.len() as u64) as usize];
@@ -136,13 +136,14 @@ fn a_drain_loses_no_call() {
 }
 
 fn calls_under_random_faults(simulation: &mut Simulation) {
-    let ledger = add_hosts(simulation, &SERVERS[..2], true);
+    let ledger = add_hosts(simulation, &SERVERS[..2], true, 2);
     simulation.run_with_faults(&SERVERS[..2], secs(40));
     expect_no_loss(simulation, &ledger);
 }
 
 fn calls_under_overlapping_faults(simulation: &mut Simulation) {
-    let ledger = add_hosts(simulation, &SERVERS, true);
+    // A restarted instance counts as another one, so three attempts can all meet a faulty host.
+    let ledger = add_hosts(simulation, &SERVERS, true, 4);
     simulation.run_with_overlapping_faults(SERVERS, secs(40), 2);
     expect_no_loss(simulation, &ledger);
 }
@@ -168,7 +169,7 @@ fn two_faulty_instances_of_three_lose_no_such_call_either() {
 #[test]
 fn a_cut_connection_of_the_client_ends_after_20_seconds() {
     let mut simulation = Simulation::new(1);
-    let ledger = add_hosts(&mut simulation, &SERVERS[..1], false);
+    let ledger = add_hosts(&mut simulation, &SERVERS[..1], false, 2);
     simulation.run_for(secs(3));
     simulation.partition(["shop"]);
     let has_reset = || ledger.0.lock().unwrap().failed.iter().any(|(_, error)| error.contains("onnectionReset"));
