@@ -52,7 +52,7 @@ impl Simulation {
         self.log.mark("heal");
     }
 
-    /// Ends the latency, the loss and the cuts of these hosts, and each partition that has one of them on its named side.
+    /// Ends the latency, the loss and the cuts of these hosts, and each partition whose side names one of them.
     #[track_caller]
     pub fn heal_at(&mut self, names: impl IntoIterator<Item: AsRef<str>>) {
         let hosts = self.indexes(names);
@@ -63,7 +63,7 @@ impl Simulation {
     /// Ends a program like `kill -9`. Its host goes on, closes its connections, and refuses new ones. For a host that
     /// falls silent, call [`partition`](Self::partition) first.
     ///
-    /// The destructors of the program run, but what they send, log, or write to the host's [`disk`](Self::disk) is lost.
+    /// The destructors of the program run, but what they send, log, or write to its [`disk`](Self::disk) is lost.
     #[track_caller]
     pub fn kill(&mut self, name: &str) {
         self.fault_at("kill", name).kill();

@@ -15,7 +15,8 @@ use crate::host::panics::panic_text;
 /// After this much real time, no further run begins to cut a failing seed down.
 pub const CUT_DOWN_TIME_MAX: Duration = Duration::from_secs(120);
 
-/// Two failures are the same if they panic at the same place, and their messages begin with so many equal characters, digits aside.
+/// Two failures are the same if they panic at the same place, and their messages begin with so many
+/// equal characters, digits aside.
 const COMPARED_CHARS: usize = 50;
 
 const WHY_RUNS_DIFFER: &str = "The usual causes are the order of a HashMap, unseeded random numbers, std::time, \

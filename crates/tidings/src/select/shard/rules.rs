@@ -134,7 +134,7 @@ impl OwnershipRules {
     }
 
     /// Begins the grace of workers that have started again since the last decision. A fast restart erases the instance
-    /// before any member misses it. The earlier start may be known to have ended before the name of the new one is known.
+    /// before any member misses it. The earlier start may have ended before the name of the new one is known.
     pub(super) fn note_restarts(&mut self, members: &Members, has_ended: impl Fn(&Member) -> bool, now: Time) {
         let starts: BTreeMap<_, _> = members.iter().map(|member| (&member.name, member.peer.nonce)).collect();
         let is_replaced = |member: &Member| starts.get(&member.name).is_some_and(|nonce| *nonce != member.peer.nonce);
