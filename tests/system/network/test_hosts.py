@@ -7,7 +7,7 @@ import time
 import pytest
 from harness.agents import count_events
 from harness.commands import output_of
-from harness.hosts import Host, use_name_server
+from harness.hosts import ROUTER_V4, Host, use_name_server
 from harness.waiting import until
 
 pytestmark = pytest.mark.step("hosts")
@@ -85,6 +85,19 @@ def test_a_slow_answer_with_srv_records_counts(network):
     host.launch("delay", sys.executable, "-c", SLOW_FORWARDER)
     use_name_server(host.ip, network.dir)
     wait_for_cluster(*map(start, hosts_with_ipv4(network, 2), "ab", ["", "--join srv:_slow._udp.test."]))
+
+
+def test_an_address_stays_while_its_link_is_down_for_a_minute(network):
+    hosts = hosts_with_ipv4(network, 2)
+    a, b = map(start, hosts, "ab", ["", JOIN])
+    wait_for_cluster(a, b)
+    time.sleep(2)
+    hosts[1].shell("ip link add name eth1 up type veth peer name far; ip link set far up")
+    hosts[1].shell("ip address add 192.168.5.2/24 dev eth1; ip link set eth0 down")
+    time.sleep(60)
+    hosts[1].shell(f"ip link set eth0 up; ip route replace default via {ROUTER_V4} dev eth0 onlink")
+    wait_for_cluster(a, b)
+    assert "192.168.5.2" not in b.log() + json.dumps(b.events("member_changed"))
 
 
 def test_a_member_advertises_its_mapped_port(network):
