@@ -1,5 +1,7 @@
 //! Runs a test with many seeds, and cuts the random faults of one that fails down to those that matter.
 
+#![expect(clippy::disallowed_methods, reason = "the time for cutting down is real")]
+
 use std::any::Any;
 use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
