@@ -162,7 +162,8 @@ fn wishes_that_conflict_stand_side_by_side_with_nothing_to_paste() {
         .and_then(|(_, rest)| rest.split_once(".\n"))
         .expect("a way out")
         .0;
-    let (code, text) = sim(Path::new("."), &format!("tune --nodes 8 --seeds 1 --detect-p99 1s {relaxed}"));
+    let kept = if relaxed.contains("--detect-p99") { "" } else { "--detect-p99 1s" };
+    let (code, text) = sim(Path::new("."), &format!("tune --nodes 8 --seeds 1 {relaxed} {kept}"));
     assert_eq!(code, 0, "{text}");
 }
 
