@@ -1,4 +1,4 @@
-//! Notes each panic on a simulated host. tokio keeps that of a spawned task in a handle, which nobody may read.
+//! Notes each panic on a simulated host. Otherwise the panic of a spawned task would show only in its `JoinHandle`.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
