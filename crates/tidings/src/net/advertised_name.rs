@@ -54,7 +54,7 @@ pub(crate) async fn follow(name: String, mut present: SocketAddr, bound: IpAddr,
     }
 }
 
-/// The addresses beyond loopback: those of own bridges last, and otherwise IPv4 first. There is at least one.
+/// The addresses beyond loopback, at least one. IPv4 comes first, and this machine's own bridges come last.
 async fn addresses_of(name: &str) -> Result<Vec<IpAddr>, AdvertiseError> {
     let unresolved = |error: std::io::Error| AdvertiseError::Unresolved { name: name.into(), cause: error.to_string() };
     let found = look_up(&format!("{name}:0")).await.map_err(unresolved)?;
