@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 
 use criterion::{BenchmarkId, Criterion, criterion_group, criterion_main};
 use tidings::select::balance::BalancerName;
-use tidings::select::{Call, Outcome, Picker, Subset};
+use tidings::select::{Call, Outcome, Picker, ServiceClient, Subset};
 use tidings_core::effect::Event;
 use tidings_core::membership::NodeId;
+use tidings_core::records::Instance;
 use tidings_core::view::View;
 
 use tidings_benches::filled::{instance, view_of};
@@ -77,6 +78,23 @@ fn balancers(criterion: &mut Criterion) {
         }
         group.finish();
     }
+}
+
+/// Finds three replicas among 100 workers in three zones, for ever new keys.
+fn replicas(criterion: &mut Criterion) {
+    let mut view = view_of(1, 100);
+    for worker in 0..100 {
+        let before = instance(0, worker, 1);
+        let zoned = Instance::clone(&before).with_zone(&format!("zone-{}", worker % 3));
+        let instance = Arc::new(zoned.with_meta(Instance::WORKER, r#"{"replicas":3}"#));
+        view.apply(&Event::ServiceChanged { owner: NodeId(worker), before, instance });
+    }
+    view.publish();
+    let client = ServiceClient::new(Picker::new(view.reader(), "service-0"));
+    let mut keys = (0_u64..).map(u64::to_le_bytes);
+    let mut find = || client.replicas(&keys.next().expect("it never ends")).expect("they are healthy");
+    assert_eq!(find().holders.len(), 3);
+    criterion.bench_function("three_replicas_of_100", |b| b.iter(&mut find));
 }
 
 /// The time of the first call after a change. That call also updates the picker's candidates.
@@ -170,5 +188,5 @@ fn beside_a_writer(_: &mut Criterion) {
     }
 }
 
-criterion_group!(benches, path, balancers, follow, beside_a_writer);
+criterion_group!(benches, path, balancers, replicas, follow, beside_a_writer);
 criterion_main!(benches);

@@ -58,3 +58,26 @@ async fn an_agent_follows_the_selector_and_the_majority_of_the_workers() {
     }
     eventually("the rules end with the watch", async || owner("a").0 == Some(0)).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_agent_lists_the_replicas_that_a_program_finds() {
+    let (_a, http) = Process::agent("a", &[]);
+    let agent = get(&http, "/v2/agent");
+    let mut workers = Vec::new();
+    for (name, port) in [("x1", 1), ("x2", 2), ("y1", 3)] {
+        let builder = Registry::builder(agent["cluster"].as_str().unwrap(), name).zone(&name[..1]);
+        let worker = builder.join([agent["member"]["addr"].as_str().unwrap()]).start().await.unwrap();
+        worker.register(Instance::on_port("ring", port).unwrap()).await.unwrap().keep();
+        let mut keys = KeyWatch::of(&worker, "ring", Selector::new(), ["k"]).with_replicas(2).unwrap();
+        tokio::spawn(async move { while keys.next().await.is_some() {} });
+        workers.push(worker);
+    }
+    let is_listed_alike = |key: &str| {
+        let Ok(found) = workers[2].service("ring").replicas(key.as_bytes()) else { return false };
+        let (_, table, _) = output(&mut tidings_at(&http, &["owner", "ring", key]));
+        let rows: Vec<_> = table.lines().skip(1).collect();
+        let is_in_order = rows.iter().zip(&found.holders).all(|(row, one)| row.contains(one.instance.id.as_str()));
+        (rows.len(), found.holders.len()) == (2, 2) && is_in_order && table.contains("y1")
+    };
+    eventually("both know the replicas", async || ["a", "b", "c", "d", "e"].into_iter().all(is_listed_alike)).await;
+}

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tidings::messaging::{AskedQuery, MemberAnswer, MemberValue, Message, MessageSender, Missed};
 use tidings::registry::Lagged;
+use tidings::select::shard::Replicas;
 use tidings::{Event, Instance, Member, ServiceInstance};
 
 use crate::Value;
@@ -33,6 +34,14 @@ pub(crate) fn instance(offered: &ServiceInstance) -> Value {
         group: instance.group.as_ref(),
         zone: instance.zone.as_ref(),
         protocol: instance.protocol.as_ref(),
+    })
+}
+
+pub(crate) fn replicas(found: &Replicas) -> Value {
+    record!(Replicas {
+        holders: Value::list(found.holders.iter().map(instance)),
+        receivers: Value::list(found.receivers.iter().map(instance)),
+        away: found.away as u32,
     })
 }
 

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use tidings::blocking::AsyncSource;
 use tidings::internal::KeyOwners;
 use tidings::registry::{LookupScope, ServiceInstance};
+use tidings::select::shard::Replicas;
 use tidings::select::{Candidate, Pick};
 use tidings::{Call, Outcome, Registry, Service, ServiceClient, ServiceWatch};
 use tokio::time::{Instant, timeout_at};
@@ -85,6 +86,14 @@ impl ServiceHandle {
         Ok(arguments.take::<Option<Bytes>>("key")?.map_or_else(Call::new, |key| with_key(&key)))
     }
 
+    fn replicas(&self, arguments: &mut Arguments) -> Result<Replicas, Error> {
+        let key: Bytes = arguments.take("key")?;
+        let service = self.registry.scoped(LookupScope::all()).lookup(&self.name)?;
+        let found = KeyOwners::of(&service, self.client.picker().selector()).replicas(&key)?;
+        let nobody = || ErrorKind::NoInstance.with(format_args!("no instance of {:?} owns keys", self.name));
+        found.filter(|found| !found.holders[0].is_out_of_reach()).ok_or_else(nobody)
+    }
+
     /// A number and the healthy instances; nothing if the caller has those of this number already.
     fn lookup(&self, known: Option<u32>) -> Result<Value, Error> {
         let service = self.registry.lookup(&self.name)?;
@@ -125,14 +134,8 @@ impl Methods for ServiceHandle {
                 let watch = self.registry.watch(&self.name);
                 stream(Snapshots { watch, client: self.client.clone(), has_begun: false }, |instances| instances).into()
             }
-            "owner" => {
-                let key: Bytes = arguments.take("key")?;
-                self.registry.lookup(&self.name)?;
-                let service = self.registry.scoped(LookupScope::all()).lookup(&self.name)?;
-                let owners = KeyOwners::of(&service, self.client.picker().selector());
-                let nobody = || ErrorKind::NoInstance.with(format_args!("no instance of {:?} owns keys", self.name));
-                records::instance(owners.owner_of(&key)?.filter(|owner| owner.is_healthy()).ok_or_else(nobody)?)
-            }
+            "owner" => records::instance(&self.replicas(arguments)?.holders[0]),
+            "replicas" => records::replicas(&self.replicas(arguments)?),
             "pick" => {
                 let pick = self.client.pick_for(&self.read_call(arguments)?)?;
                 let address = pick.address().to_string();

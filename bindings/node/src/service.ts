@@ -4,7 +4,7 @@ import { callWithRetries, type Attempt, type RetryOptions } from "./calls.js";
 import { warnOfUnknown } from "./log.js";
 import { call, checkedOptions, seconds, type NativeObject } from "./native.js";
 import { Stream } from "./stream.js";
-import type { Abortable, Data, Instance, Outcome } from "./types.js";
+import type { Abortable, Data, Instance, Outcome, Replicas } from "./types.js";
 import { run } from "./waiting.js";
 
 const DISCOVER_TIMEOUT = 10_000;
@@ -131,5 +131,10 @@ export class Service {
   /** The healthy instance that owns a key, whatever was chosen. All members with the same view agree on it. */
   owner(key: Data): Instance {
     return call(this.native, "owner", key);
+  }
+
+  /** The workers that keep a key, by the options that they publish. The first holder is its `owner`. */
+  replicas(key: Data): Replicas {
+    return call(this.native, "replicas", key);
   }
 }

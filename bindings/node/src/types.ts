@@ -61,6 +61,16 @@ export interface Sender {
   identity: string | null;
 }
 
+/** The workers that keep a key. Read from the holders, and write to the receivers too. */
+export interface Replicas {
+  /** The workers that hold the key and answer, in an order that all callers share. */
+  holders: Instance[];
+  /** The workers that will hold the key after a handover. */
+  receivers: Instance[];
+  /** How many further holders or receivers are silent, and keep their place during the grace. */
+  away: number;
+}
+
 /** A value of a member. That of an unreachable member stays until it is down, so look at `member.state`. */
 export interface MemberValue {
   member: MemberInfo;

@@ -20,6 +20,7 @@ test("an instance is registered, changed, drained and withdrawn", async (t) => {
   assert.deepEqual([found.id, found.address, found.tags, found.meta], [instance.id, "127.0.0.1:80", ["x"], meta]);
   assert.equal(web.lookup()[0], web.lookup()[0]);
   assert.deepEqual(web.owner("key"), web.pick("key").instance);
+  assert.deepEqual(web.replicas("key"), { holders: [web.owner("key")], receivers: [], away: 0 });
   await instance.update({ weight: 7 });
   assert.equal((await next(changes))[0].weight, 7);
   await instance.drain();

@@ -41,6 +41,7 @@ class Choices(WithMembers):
             pick = strict.pick(key=key)
             pick.finish("refused" if pick.address.endswith(":1") else "succeeded")
             self.assertTrue(pick.address.endswith(f":{strict.owner(key).port}"))
+        self.assertEqual(strict.replicas("0"), tidings.Replicas(holders=[strict.owner("0")], receivers=[], away=0))
 
     def test_a_call_has_its_retries_and_its_deadline(self):
         for port in range(1, 7):

@@ -8,7 +8,7 @@ from typing import Self
 from tidings import _calls
 from tidings._native import Object
 from tidings._stream import Stream
-from tidings._types import Data, Instance, Outcome, ServiceOptions
+from tidings._types import Data, Instance, Outcome, Replicas, ServiceOptions
 
 # In the order in which the native module reads them.
 _OPTIONS = tuple(ServiceOptions.__annotations__)
@@ -91,6 +91,11 @@ class Service:
         """The healthy instance that owns a key, whatever was chosen. All members with the same view agree on it."""
         instance: Instance = self._native.call("owner", key)
         return instance
+
+    def replicas(self, key: Data) -> Replicas:
+        """The workers that keep a key, by the options that they publish. The first holder is its `owner`."""
+        replicas: Replicas = self._native.call("replicas", key)
+        return replicas
 
     def call[Result](
         self,

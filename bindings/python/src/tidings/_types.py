@@ -138,6 +138,18 @@ class _WithData:
 
 
 @dataclass(frozen=True)
+class Replicas:
+    """The workers that keep a key. Read from the holders, and write to the receivers too."""
+
+    holders: list[Instance]
+    """The workers that hold the key and answer, in an order that all callers share."""
+    receivers: list[Instance]
+    """The workers that will hold the key after a handover."""
+    away: int
+    """How many further holders or receivers are silent, and keep their place during the grace."""
+
+
+@dataclass(frozen=True)
 class MemberValue(_WithData):
     """A value of a member. That of an unreachable member stays until it is down, so look at `member.state`."""
 

@@ -192,5 +192,15 @@ pub struct KeyOwnerJson {
     pub stale: bool,
     pub service: Arc<str>,
     pub key: String,
+    /// The first of the holders.
     pub owner: InstanceJson,
+    /// The workers that hold a replica of the key and answer, in order.
+    #[serde(default)]
+    pub holders: Vec<InstanceJson>,
+    /// The workers that will hold the key after a handover.
+    #[serde(default)]
+    pub receivers: Vec<InstanceJson>,
+    /// How many further holders or receivers are silent, and keep their place during the grace.
+    #[serde(default)]
+    pub away: usize,
 }

@@ -20,6 +20,7 @@ Exit codes: 3 if the service has no healthy instance.";
 ///
 /// Every member computes the same owner from the same healthy instances, whatever its language. It follows the
 /// selector, the grace and the majority rule of sharded workers, and fails while these leave the key without an owner.
+/// If they keep replicas, it lists the holders in order, and then the workers that receive the key in a handover.
 /// This is no lock: while a change spreads, two members can name different owners.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -49,13 +50,23 @@ pub(super) async fn run(args: OwnerArgs, output: &Output) -> Result<(), CliFailu
     }
     let (api, screen) = args.common.open(output)?;
     let answer: Answer<KeyOwnerJson> = api.read(&path).await?;
+    let mut rows = vec![answer.owner.clone()];
+    let mut lines = vec![answer.json["owner"].clone()];
+    rows.extend(answer.holders.iter().skip(1).chain(&answer.receivers).cloned());
+    let listed = |field| answer.json[field].as_array().into_iter().flatten().cloned();
+    lines.extend(listed("holders").skip(1).chain(listed("receivers")));
     let sheet = Sheet {
         whole: &answer.json,
-        lines: std::slice::from_ref(&answer.json["owner"]),
-        rows: std::slice::from_ref(&answer.owner),
+        lines: &lines,
+        rows: &rows,
         columns: INSTANCES,
         nothing: "",
-        notice: stale_notice(answer.stale),
+        notice: stale_notice(answer.stale).or_else(|| handover_notice(&answer)),
     };
     screen.show(&sheet).await.map(drop)
+}
+
+fn handover_notice(answer: &KeyOwnerJson) -> Option<String> {
+    let (holders, receivers, away) = (answer.holders.len(), answer.receivers.len(), answer.away);
+    (receivers + away > 0).then(|| format!("Holders: {holders}, receivers: {receivers}, silent: {away}."))
 }

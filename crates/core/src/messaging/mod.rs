@@ -20,4 +20,4 @@ pub use error::{AnswerError, MessagingError};
 pub use event::{AskedQuery, Message, MessageSender, MessagingEvent, Missed, MissedReason, QueryAnswer};
 pub use input::{HandlerReply, MessagingInput, OutgoingQuery, QuestionId};
 pub use rights::{TopicRights, covers_topic};
-pub use values::{MemberValue, ValueView};
+pub use values::{MemberValue, ValueChanges, ValueView};

@@ -25,7 +25,21 @@ pub struct MemberValue {
 #[derive(Clone, Default, Debug)]
 pub struct ValueView(Sorted<MemberValue>);
 
+/// How the values under a prefix have changed.
+#[derive(Clone, Default, Debug)]
+#[non_exhaustive]
+pub struct ValueChanges {
+    /// The values that are new, have other data, or whose member is in another state.
+    pub set: Vec<MemberValue>,
+    /// The values that are gone, as they were last.
+    pub removed: Vec<MemberValue>,
+}
+
 impl MemberValue {
+    fn differs_from(&self, other: &Self) -> bool {
+        self.data != other.data || self.member.state != other.member.state
+    }
+
     /// Reads the data as JSON.
     ///
     /// # Errors
@@ -67,10 +81,26 @@ impl ValueView {
         self.0.is_empty()
     }
 
+    /// What has changed since an earlier view. It reads only the parts of the two views that they do not share.
+    #[doc(hidden)]
+    pub fn changes_since(&self, earlier: &Self, prefix: &str) -> ValueChanges {
+        let is_meant = |value: &&MemberValue| value.key.starts_with(prefix);
+        let is_set = |value: &&MemberValue| earlier.counterpart(value).is_none_or(|old| old.differs_from(value));
+        let is_removed = |value: &&MemberValue| self.counterpart(value).is_none();
+        ValueChanges {
+            set: self.0.unshared_with(&earlier.0).filter(is_meant).filter(is_set).cloned().collect(),
+            removed: earlier.0.unshared_with(&self.0).filter(is_meant).filter(is_removed).cloned().collect(),
+        }
+    }
+
+    fn counterpart(&self, value: &MemberValue) -> Option<&MemberValue> {
+        self.of_member(value.member.peer.id, &value.key)
+    }
+
     /// Returns whether a reader can tell the value from the one that it replaces.
     pub(crate) fn put(&mut self, value: MemberValue) -> bool {
         let before = self.0.put(value.clone(), order_to(&value.key, value.member.peer.id));
-        before.is_none_or(|before| before.data != value.data || before.member.state != value.member.state)
+        before.is_none_or(|before| before.differs_from(&value))
     }
 
     /// Returns whether there was such a value.

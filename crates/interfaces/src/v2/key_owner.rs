@@ -1,4 +1,4 @@
-//! Tells which instance of a service owns a key.
+//! Tells which instances of a service hold a key.
 
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use super::V2Api;
 use super::json::{self, ok};
 use super::query::V2Query;
 use super::types::KeyOwnerJson;
+use tidings::ServiceInstance;
 use tidings::internal::KeyOwners;
 use tidings::select::{InstanceRef, PickError, Selector};
 use tidings_agent_runtime::catalog::caller::for_caller;
@@ -31,10 +32,15 @@ pub(super) async fn owner(
     let service = api.http.within(&query.scope.whole_region()).service(&name).ok_or_else(nobody)?;
     let (namespace, group) = query.scope.namespace_and_group();
     let owners = KeyOwners::of(&service, &Selector::new().namespace(namespace).group(group));
-    let owner = InstanceRef::of(owners.owner_of(key.as_bytes()).map_err(no_owner)?.ok_or_else(nobody)?);
+    let replicas = owners.replicas(key.as_bytes()).map_err(no_owner)?.ok_or_else(nobody)?;
     let service = for_caller(service);
-    let owner = listed(&service).find(|one| InstanceRef::of(one) == owner).ok_or_else(nobody)?;
-    if !owner.is_healthy() {
+    let as_listed = |workers: &[ServiceInstance]| -> Vec<_> {
+        let find = |worker| listed(&service).find(|one| InstanceRef::of(one) == worker);
+        workers.iter().map(InstanceRef::of).filter_map(find).collect()
+    };
+    let (holders, receivers) = (as_listed(&replicas.holders), as_listed(&replicas.receivers));
+    let owner = *holders.first().ok_or_else(nobody)?;
+    if owner.is_out_of_reach() {
         let (instance, member) = (&owner.instance, &owner.member.name);
         return Err(ErrorResponse::not_found(format!(
             "the owner of the key is {} of {member}, but its address {} is on the loopback of another machine; ask \
@@ -47,6 +53,9 @@ pub(super) async fn owner(
         service: Arc::clone(service.name()),
         key: key.to_owned(),
         owner: json::instance_json(&api.http, owner),
+        holders: holders.iter().map(|one| json::instance_json(&api.http, one)).collect(),
+        receivers: receivers.iter().map(|one| json::instance_json(&api.http, one)).collect(),
+        away: replicas.away,
     }))
 }
 

@@ -165,7 +165,7 @@ fn reads() -> Vec<Operation> {
             .answers_raw(200, &["text/event-stream"], "A stream. A comment every 15 s keeps the connection open.")
             .fails(&[431, 500]),
         Operation::new(Method::GET, "/v2/services/{service}/owner", key_owner::owner)
-            .about("owner", "The instance that owns a key.")
+            .about("owner", "The instance that owns a key, and its other replicas.")
             .details(
                 "Members in every language compute the same owner from the same healthy instances, by the rules that \
                  the workers publish. Status 404 if the service has none, and with the code `no_owner` while the key \

@@ -44,7 +44,8 @@ pub use self::messages::Subscriber;
 pub use self::queries::{MemberAnswer, MemberAnswers, Query};
 pub use self::values::ValueWatch;
 pub use tidings_core::messaging::{
-    AnswerError, AskedQuery, MemberValue, Message, MessageSender, MessagingError, Missed, MissedReason, ValueView,
+    AnswerError, AskedQuery, MemberValue, Message, MessageSender, MessagingError, Missed, MissedReason, ValueChanges,
+    ValueView,
 };
 
 /// The limits of values, messages and queries.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::Serialize;
 use tokio::sync::watch;
 
-use super::{MemberValue, MessagingError, ValueView, copied, to_json};
+use super::{MemberValue, MessagingError, ValueChanges, ValueView, copied, to_json};
 use crate::Registry;
 use crate::driver::SharedDriverState;
 use tidings_core::messaging::MessagingInput;
@@ -48,7 +48,7 @@ impl Registry {
         let (shared, prefix) = (Arc::clone(self.driver().shared()), Arc::<str>::from(prefix));
         let mut changes = shared.router.watch_values(Arc::clone(&prefix));
         changes.mark_changed();
-        ValueWatch { shared, prefix, changes }
+        ValueWatch { shared, prefix, changes, reported: None }
     }
 }
 
@@ -58,6 +58,8 @@ pub struct ValueWatch {
     shared: Arc<SharedDriverState>,
     prefix: Arc<str>,
     changes: watch::Receiver<()>,
+    /// The values at the last result.
+    reported: Option<Arc<ValueView>>,
 }
 
 impl ValueWatch {
@@ -65,6 +67,21 @@ impl ValueWatch {
     /// changed. A slow reader gets several changes as one. `None` once the member has stopped.
     pub async fn next(&mut self) -> Option<Vec<MemberValue>> {
         self.changes.changed().await.ok()?;
-        Some(self.shared.router.values.load().with_prefix(&self.prefix).cloned().collect())
+        let now = self.reported.insert(self.shared.router.values.load_full());
+        Some(now.with_prefix(&self.prefix).cloned().collect())
+    }
+
+    /// Like [`next`](Self::next), but gives only what has changed since the last result, at the cost of that change.
+    /// The first result has all present values as set, and only it can be empty.
+    pub async fn next_changes(&mut self) -> Option<ValueChanges> {
+        loop {
+            self.changes.changed().await.ok()?;
+            let now = self.shared.router.values.load_full();
+            let earlier = self.reported.replace(Arc::clone(&now));
+            let changes = now.changes_since(earlier.as_deref().unwrap_or(&ValueView::default()), &self.prefix);
+            if earlier.is_none() || !changes.set.is_empty() || !changes.removed.is_empty() {
+                return Some(changes);
+            }
+        }
     }
 }

@@ -15,6 +15,7 @@ use crate::identity::{IdentityChoice, IdentityError};
 use crate::net::advertise::{Advertise, AdvertiseError};
 use crate::net::target::{Target, TargetError};
 use crate::store::recorder::RecordPlan;
+use crate::trust::key_file::{read_key_file, shown_path};
 use crate::trust::keys::{ClusterKey, Keyring};
 use crate::trust::rotate::{PemFiles, Trust};
 use crate::trust::seal::Plaintext;
@@ -75,6 +76,7 @@ pub struct Builder {
     /// A member to look for if there is no join target, and for how long.
     default_seed: Option<(SocketAddr, Duration)>,
     keys: Vec<ClusterKey>,
+    key_file: Option<PathBuf>,
     is_insecure: bool,
     pub(super) has_watchdog: bool,
     /// Whether the start chooses the address to bind.
@@ -116,6 +118,7 @@ impl Builder {
             policy: None,
             default_seed: None,
             keys: Vec::new(),
+            key_file: None,
             is_insecure: false,
             has_watchdog: false,
             chooses_bind: false,
@@ -247,6 +250,13 @@ impl Builder {
         self
     }
 
+    /// Reads keys from this file at the start, as `TIDINGS_KEY_FILE` does: one key on each line. They come before those
+    /// of [`key`](Self::key). The start fails if users outside the file's group can read it.
+    pub fn key_file(mut self, path: impl Into<PathBuf>) -> Self {
+        self.key_file = Some(path.into());
+        self
+    }
+
     /// Like [`key`](Self::key), but with a whole keyring, for example a saved one. The keyring itself states which of
     /// its keys seals.
     #[doc(hidden)]
@@ -374,6 +384,10 @@ impl Builder {
 
     /// Validates the settings, and fills in those that follow from others.
     fn complete_plan(&mut self, join: &[String]) -> Result<(), StartError> {
+        if let Some(path) = self.key_file.take() {
+            let refused = |error| StartError::KeyFile(format!("key file {}: {error}", shown_path(&path)).into());
+            self.keys.splice(..0, read_key_file(&path, false).map_err(refused)?);
+        }
         for key in std::mem::take(&mut self.keys) {
             match &mut self.plan.trust.ring {
                 Some(ring) => ring.add(key)?,
@@ -532,6 +546,21 @@ mod tests {
         // The member `lost` becomes ready when another member joins through it.
         let _b = member("b", &[&lost]).await;
         soon(lost.ready()).await.unwrap();
+    }
+
+    #[tokio::test]
+    #[cfg(unix)]
+    async fn a_key_file_gives_the_key_unless_others_can_read_it() {
+        use std::os::unix::fs::PermissionsExt as _;
+
+        let (key, file) = (ClusterKey::generate().unwrap(), tempfile::NamedTempFile::new().unwrap());
+        std::fs::write(&file, format!("\u{feff}# the key\r\n{}\r\n", *key.secret_text())).unwrap();
+        let a = soon(Registry::builder(cluster(), "a").key(key).start()).await.unwrap();
+        let b = Registry::builder(cluster(), "b").key_file(file.path()).join([a.local_addr().to_string()]);
+        assert_eq!(soon(b.clone().start()).await.unwrap().members().len(), 2);
+        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).unwrap();
+        let error = soon(b.start()).await.unwrap_err().to_string();
+        assert!(error.starts_with("key file ") && error.contains("other users can read it"), "{error}");
     }
 
     #[tokio::test]

@@ -38,6 +38,7 @@ pub use self::builder::{ALONE_AFTER, CANARY_EVERY, JOIN_MAX, JOIN_WAIT};
 pub use self::discover::MissingServices;
 pub use self::drain::{CONFIRM_WAIT_MAX, Drained, DrainedInstance};
 pub use self::environment::EnvError;
+pub use self::protocol::TuningTable;
 pub use self::registration::RegisterError;
 pub use self::serve::ServeError;
 pub use self::start_error::StartError;

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use serde::de::{Deserialize, Deserializer, Error as _};
+
 use super::{Builder, Profile};
 use tidings_core::node::Tuning;
 use tidings_core::settings::estimate::Estimate;
@@ -74,6 +76,12 @@ impl Builder {
         self.set("machine_pause", SettingValue::Span(time))
     }
 
+    /// Sets the single settings of a table, as if their methods were called.
+    pub fn tuning_table(mut self, table: &TuningTable) -> Self {
+        self.protocol.program.single.extend(&table.0);
+        self
+    }
+
     /// Gives every single setting at once, so the profile and `detect_within` change none of them. It also replaces the
     /// protocol settings of [`from_env`](Self::from_env). Methods such as [`probe_timeout`](Self::probe_timeout) win
     /// over it.
@@ -100,6 +108,29 @@ impl Builder {
     fn set(mut self, name: &'static str, value: SettingValue) -> Self {
         self.protocol.program.single.insert(name, value);
         self
+    }
+}
+
+/// The table `[tuning]` that `tidings-sim tune` prints, as a field of your own configuration. Reading fails for an
+/// unknown name or a value out of range.
+///
+/// ```
+/// # use tidings::{Registry, registry::TuningTable};
+/// let table: TuningTable = serde_json::from_str(r#"{"probe_interval": "500ms", "probe_attempts": 4}"#)?;
+/// let builder = Registry::builder("shop", "web-1").tuning_table(&table);
+/// # Ok::<(), serde_json::Error>(())
+/// ```
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct TuningTable(BTreeMap<&'static str, SettingValue>);
+
+impl<'de> Deserialize<'de> for TuningTable {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let parse = |(name, value): (String, serde_json::Value)| {
+            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            let (setting, value) = settings::parse(&format!("{name}={text}")).map_err(D::Error::custom)?;
+            Ok((setting.name, value))
+        };
+        BTreeMap::deserialize(from)?.into_iter().map(parse).collect::<Result<_, _>>().map(Self)
     }
 }
 
@@ -183,6 +214,22 @@ mod tests {
         let all = [&probes[..], &pauses, &["evict_after=9s", "partition_hold=2h"]].concat();
         assert_eq!(all.len(), SETTINGS.len(), "a new setting needs a method");
         assert_eq!(resolved(set.evict_after(ms(9_000))), of_agent(Profile::Lan, None, &all));
+    }
+
+    #[test]
+    fn a_table_gives_the_settings_of_the_agent_or_says_what_is_wrong() {
+        let read = serde_json::from_str::<TuningTable>;
+        let table = read(r#"{"probe_interval": "700ms", "probe_attempts": 5, "indirect_probes": "4"}"#).unwrap();
+        let expected = of_agent(Profile::Lan, None, &["probe_interval=700ms", "probe_attempts=5", "indirect_probes=4"]);
+        assert_eq!(resolved(builder().tuning_table(&table)), expected);
+        for (text, expected) in [
+            (r#"{"probe_intervl": "1s"}"#, "probe_interval"),
+            (r#"{"probe_interval": 500}"#, "such as 500ms"),
+            (r#"{"probe_attempts": 0}"#, "must be 1 to 8, not 0"),
+        ] {
+            let error = read(text).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
     }
 
     #[test]

@@ -39,6 +39,9 @@ pub enum StartError {
     /// The cluster keys cannot form a keyring.
     #[error(transparent)]
     Keys(#[from] KeysError),
+    /// The key file cannot be read, is open to other users, or has a line that is no key.
+    #[error(transparent)]
+    KeyFile(Box<dyn Error + Send + Sync>),
     /// There are more join targets than [`JOIN_MAX`](super::JOIN_MAX).
     #[error("{count} join targets, the limit is {limit}")]
     TooManyToJoin {

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use super::InstanceRef;
 use super::hash::key_hash;
+use tidings_core::view::ServiceInstance;
 
 /// Options and state of one call: its key, its deadline, whether it may be made twice, and which instances it has
 /// tried.
@@ -32,7 +34,8 @@ use super::hash::key_hash;
 #[derive(Clone, Default, Debug)]
 pub struct Call {
     key: Option<u64>,
-    needs_owner: bool,
+    /// Whether only the owner of `key` may get the call, or without a key only the instance `to`.
+    is_exclusive: bool,
     to: Option<u64>,
     is_idempotent: bool,
     within: Option<Duration>,
@@ -60,12 +63,19 @@ impl Call {
     }
 
     /// A call that only the owner of the key may get: the worker to which [`KeyWatch`](super::shard::KeyWatch) gives
-    /// it. Failures, the balancer and preferences change nothing.
+    /// it. Failures, the balancer and preferences change nothing. Of several replicas, the first that is not silent
+    /// gets it.
     ///
     /// The call fails while the key waits for a silent worker, and while the workers have no majority. With a deadline
     /// it waits for an owner first.
     pub fn to_owner(key: &[u8]) -> Self {
-        Self { needs_owner: true, ..Self::by_key(key) }
+        Self { is_exclusive: true, ..Self::by_key(key) }
+    }
+
+    /// A call that only this instance may get, such as a write to one of the [replicas](super::shard::Replicas). The
+    /// instance may be starting or draining. If it is gone, unreachable or failing its check, the call fails.
+    pub fn only_to(instance: &ServiceInstance) -> Self {
+        Self { is_exclusive: true, to: Some(InstanceRef::of(instance).token()), ..Self::default() }
     }
 
     /// Prefers the instance with this [token](super::InstanceRef::token). If that instance cannot take the call, or
@@ -112,8 +122,8 @@ impl Call {
         self.to
     }
 
-    pub(super) const fn needs_owner(&self) -> bool {
-        self.needs_owner
+    pub(super) const fn is_exclusive(&self) -> bool {
+        self.is_exclusive
     }
 
     pub(super) fn deadline(&self) -> Option<Duration> {
@@ -158,7 +168,7 @@ impl Call {
 /// A call without a key or any other option.
 pub(super) static ANY_CALL: Call = Call {
     key: None,
-    needs_owner: false,
+    is_exclusive: false,
     to: None,
     is_idempotent: false,
     within: None,

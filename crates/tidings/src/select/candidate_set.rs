@@ -27,12 +27,17 @@ pub(super) struct CandidateSet {
     source: Option<ServiceSnapshot>,
     later: Vec<Tier>,
     owners: OnceLock<Box<KeyOwners>>,
+    in_handover: OnceLock<Box<Tier>>,
 }
 
 impl CandidateSet {
     pub(super) fn empty(balancer: Box<dyn Balancer>, ejector: &Arc<Ejector>) -> Self {
         let first = Tier { candidates: Vec::new(), balancer, ejector: Arc::clone(ejector), share: 1.0 };
-        Self { source: None, first, later: Vec::new(), slow_start_end: Time::ZERO, owners: OnceLock::new() }
+        Self::new(None, first, Vec::new(), Time::ZERO)
+    }
+
+    fn new(source: Option<ServiceSnapshot>, first: Tier, later: Vec<Tier>, slow_start_end: Time) -> Self {
+        Self { source, first, later, slow_start_end, owners: OnceLock::new(), in_handover: OnceLock::new() }
     }
 
     /// The set that replaces this one when the service has no instance any more.
@@ -44,7 +49,7 @@ impl CandidateSet {
     pub(super) fn next(&self, source: ServiceSnapshot, tiers: Vec<Tier>, slow_start_end: Time) -> Self {
         let mut tiers = tiers.into_iter();
         let first = tiers.next().unwrap_or_else(|| self.next_empty(&self.first.ejector).first);
-        Self { source: Some(source), first, later: tiers.collect(), slow_start_end, owners: OnceLock::new() }
+        Self::new(Some(source), first, tiers.collect(), slow_start_end)
     }
 
     /// The service as it was when the candidates were chosen; `None` if it had no instance.
@@ -55,6 +60,10 @@ impl CandidateSet {
     pub(super) fn owners(&self, selector: &Selector) -> Option<&KeyOwners> {
         let service = self.service()?;
         Some(self.owners.get_or_init(|| Box::new(KeyOwners::of(service, selector))))
+    }
+
+    pub(super) fn in_handover(&self, build: impl FnOnce() -> Tier) -> &Tier {
+        self.in_handover.get_or_init(|| Box::new(build()))
     }
 
     pub(super) const fn is_empty(&self) -> bool {

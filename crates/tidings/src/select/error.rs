@@ -57,6 +57,12 @@ pub enum PickError {
         /// The name of the owner's member.
         member: String,
     },
+    /// The only instance that the call may reach is gone, takes no calls, or is rejected by the selector.
+    #[error("the call may reach only one instance of {name:?}, and that is gone, unhealthy or not selected")]
+    InstanceUnavailable {
+        /// The service's name.
+        name: String,
+    },
     /// The member has not joined yet, and knows no instance to call so far.
     #[error("the view is not ready: the member has not joined yet, or does not know the region")]
     NotReady,
@@ -172,6 +178,12 @@ pub enum SettingError {
     Tries {
         /// The invalid number of tries.
         tries: usize,
+    },
+    /// The number of replicas is 0, or too high.
+    #[error("replicas must be 1 to {limit}, not {count}", limit = super::shard::REPLICAS_MAX)]
+    Replicas {
+        /// The invalid number of replicas.
+        count: usize,
     },
     /// A duration is zero.
     #[error("{what} must be more than zero")]

@@ -20,6 +20,7 @@ pub(super) fn instance_hash(member: &str, id: &str) -> u64 {
 }
 
 /// Combines two hashes into one.
+#[inline]
 pub(super) fn pair_hash(a: u64, b: u64) -> u64 {
     let mut bytes = [0; 16];
     bytes[..8].copy_from_slice(&a.to_le_bytes());
@@ -32,12 +33,17 @@ pub(super) fn pair_hash(a: u64, b: u64) -> u64 {
 /// that matches its weight (Schindelhauer and Schomaker, "Weighted distributed hash tables", 2005). An instance with
 /// weight 0 gets no key.
 pub(super) fn bid(key: u64, place: u64, weight: f64) -> f64 {
-    if weight <= 0.0 {
-        return f64::INFINITY;
-    }
+    bid_below(f64::INFINITY, key, place, weight).unwrap_or(f64::INFINITY)
+}
+
+/// The [`bid`], if it is below `limit`. Most bids are not, and need no logarithm to show it.
+#[inline]
+pub(super) fn bid_below(limit: f64, key: u64, place: u64, weight: f64) -> Option<f64> {
     // The middle of one of 2^53 equal parts of the interval from 0 to 1, so the value is never 0 or 1.
-    let unit = ((pair_hash(key, place) >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;
-    -ln(unit) / weight
+    let unit = ((pair_hash(key, place) >> 11) as i64 as f64 + 0.5) / (1_u64 << 53) as f64;
+    // -ln(x) is at least 1 - x. The factor leaves room for rounding.
+    let may_be_below = weight > 0.0 && (1.0 - unit) * 0.999 < limit * weight;
+    may_be_below.then(|| -ln(unit) / weight).filter(|bid| *bid < limit)
 }
 
 /// The natural logarithm of a normal number. It only uses additions, multiplications and divisions, whose results are

@@ -1,5 +1,6 @@
 //! The picker chooses an instance of one service for each call, and learns from how the calls end.
 
+mod exclusive;
 mod keyed;
 mod ranking;
 
@@ -279,8 +280,8 @@ impl Picker {
 
     fn choose(&self, call: &Call, now: Time, source: TimeSource) -> Result<Pick, PickError> {
         match call.key_hash() {
+            _ if call.is_exclusive() => self.choose_exclusively(call, now, source),
             None => self.choose_with(call, now, source, &Tier::choose),
-            Some(key) if call.needs_owner() => self.choose_owner(call, key, now, source),
             Some(_) => self.choose_by_key(call, now, source),
         }
     }

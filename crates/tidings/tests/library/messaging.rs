@@ -37,6 +37,31 @@ async fn a_value_wakes_its_watch_and_no_watch_of_a_service() {
 }
 
 #[tokio::test]
+async fn a_watch_of_values_gives_only_what_has_changed() {
+    let cluster = TestCluster::start(["a", "b"]).await.unwrap();
+    let (a, b) = (cluster.member("a"), cluster.member("b"));
+    for shard in 0..100 {
+        a.set_value(&format!("shard/{shard}"), "0").await.unwrap();
+    }
+    b.set_value("shard/7", "0").await.unwrap();
+    cluster.settle().await.unwrap();
+    let mut watch = b.watch_values("shard/");
+    let mut next = async || {
+        let changes = timeout(PATIENCE, watch.next_changes()).await.unwrap().unwrap();
+        [changes.set, changes.removed].map(|values| -> Vec<_> {
+            values.iter().map(|value| format!("{} {}", value.member.name, value.key)).collect()
+        })
+    };
+    assert_eq!(next().await.map(|values| values.len()), [101, 0]);
+
+    a.set_value("other", "1").await.unwrap();
+    a.set_value("shard/7", "1").await.unwrap();
+    assert_eq!(next().await, [vec!["a shard/7"], vec![]]);
+    b.remove_value("shard/7").await.unwrap();
+    assert_eq!(next().await, [vec![], vec!["b shard/7"]]);
+}
+
+#[tokio::test]
 async fn a_query_goes_to_the_members_that_meet_all_conditions() {
     let cluster = TestCluster::start(["a", "b", "c"]).await.unwrap();
     for name in ["a", "b"] {

@@ -87,7 +87,7 @@ impl Node {
         }
         let key = match &instance.origin {
             Some(origin) => Key::of_import(&origin.source, &instance.service, &origin.node, &instance.id),
-            None if self.is_draining() && !self.has_left => return Err(InputError::Draining),
+            None if self.is_draining() && !self.has_left => return self.change_worker_notice(now, instance, out),
             None => instance.id.clone(),
         };
         self.check_own_instance(instance)
@@ -98,6 +98,19 @@ impl Node {
             _ => InputError::Malformed("instance"),
         })?;
         self.put_record(now, key, bytes, out)
+    }
+
+    /// The only change of an instance during a drain. A worker goes on deciding about its keys until it leaves.
+    fn change_worker_notice(&mut self, now: Time, stated: &Instance, out: &mut Outbox) -> Result<(), InputError> {
+        let notice = stated.meta.get(Instance::WORKER);
+        let published = self.published_instance(self.config.id, &stated.id);
+        let published = published.filter(|one| one.meta.get(Instance::WORKER) != notice).ok_or(InputError::Draining)?;
+        let mut changed = Arc::unwrap_or_clone(published);
+        changed.meta.remove(Instance::WORKER);
+        changed.meta.extend(notice.map(|notice| (Instance::WORKER.into(), Arc::clone(notice))));
+        self.check_may_change(now, &stated.id)?;
+        let bytes = encode_instance(&changed).map_err(|_| InputError::Draining)?;
+        self.put_record(now, stated.id.clone(), bytes, out)
     }
 
     pub(in crate::node) fn state(

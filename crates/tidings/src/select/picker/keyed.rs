@@ -4,10 +4,9 @@ use std::sync::{Once, OnceLock};
 
 use super::Picker;
 use crate::select::balance::{Balancer, BalancerContext, Rendezvous};
-use crate::select::eject::Admission;
 use crate::select::pick::TimeSource;
-use crate::select::tier::{Choice, Tier};
-use crate::select::{Call, InstanceRef, Pick, PickError};
+use crate::select::tier::Tier;
+use crate::select::{Call, Pick, PickError};
 use tidings_core::time::Time;
 
 /// What a picker keeps for calls with a key.
@@ -43,26 +42,6 @@ impl Picker {
         let picker = if self.leaves_out_owners() { self.keys.wide.get_or_init(|| self.widened()) } else { self };
         let rule = |tier: &Tier, ask: &BalancerContext<'_>| tier.named(ask).or_else(|| picker.owner(tier, ask));
         picker.choose_with(call, now, source, &rule)
-    }
-
-    /// Picks the owner of the key, whatever its failures, the balancer and the preferences.
-    pub(super) fn choose_owner(&self, call: &Call, key: u64, now: Time, source: TimeSource) -> Result<Pick, PickError> {
-        let set = self.current(now)?;
-        let owner = set.owners(&self.selector).map(|owners| owners.owner(key)).transpose()?.flatten();
-        let owner = owner.ok_or_else(|| self.why_no_instance(&set))?;
-        let token = InstanceRef::of(owner).token();
-        let Some(candidate) = set.all_candidates().find(|candidate| candidate.token() == token) else {
-            return Err(PickError::OwnerExcluded {
-                name: self.name.to_string(),
-                member: owner.member.name.to_string(),
-            });
-        };
-        if call.has_tried(token) {
-            return Err(self.exhausted(call, 1));
-        }
-        candidate.ejector.sweep_if_due(now);
-        let choice = Choice { call, now, source, seed: self.seed, random: 0, slow_start: None };
-        Ok(self.begin(candidate, Admission::Admitted, &choice))
     }
 
     fn leaves_out_owners(&self) -> bool {

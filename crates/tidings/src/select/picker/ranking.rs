@@ -66,7 +66,13 @@ impl Picker {
     }
 
     /// `earlier` is the tier of the same rank in the set `before`.
-    fn tier(&self, locality: &Locality, earlier: Option<&Tier>, before: &CandidateSet, known: &KnownInstances) -> Tier {
+    pub(super) fn tier(
+        &self,
+        locality: &Locality,
+        earlier: Option<&Tier>,
+        before: &CandidateSet,
+        known: &KnownInstances,
+    ) -> Tier {
         let another = || Arc::new(self.ejector.for_view(self.reader.clone()));
         let ejector = earlier.map_or_else(another, |tier| Arc::clone(&tier.ejector));
         let scale = WeightScale::of(locality.instances.iter().map(|one| &*one.instance));

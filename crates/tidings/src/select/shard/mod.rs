@@ -36,6 +36,9 @@
 //! balancer [`Rendezvous`](super::balance::Rendezvous) does. If an instance goes, only its own keys move. A worker with
 //! a fixed member name (`TIDINGS_NAME`) and a fixed instance id has the same keys after a restart.
 //!
+//! Workers that hold data keep each key on several of them: see [`KeyWatch::with_replicas`] and
+//! [`KeyWatch::with_handover`].
+//!
 //! **This is no lock: a key can have two owners for a while**, or none. That happens while gossip spreads, and while a
 //! worker is frozen. Without [`KeyWatch::with_majority_of`], it lasts as long as a partition does. If two owners can do
 //! harm, the system that stores their results must refuse one of them. [`Shards::fence`] helps to detect them: it shows
@@ -45,6 +48,8 @@ mod assignment;
 mod notice;
 mod owned;
 pub(crate) mod owners;
+mod placement;
+mod returns;
 mod rules;
 #[cfg(test)]
 mod tests;
@@ -54,9 +59,14 @@ pub use self::assignment::Shards;
 pub use self::owned::KeyChanges;
 use self::owned::OwnedKeys;
 pub(super) use self::owners::KeyOwners;
-pub use self::owners::owner_of;
+pub use self::owners::{Replicas, owner_of};
+pub use self::placement::REPLICAS_MAX;
 pub use self::watch::KeyWatch;
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../../../docs/guides/sharding.md")]
 struct ShardingGuide;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../../../docs/guides/replicas.md")]
+struct ReplicasGuide;

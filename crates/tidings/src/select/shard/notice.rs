@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::placement::{Bidder, Phase};
 use crate::driver::{DriverCommand, WeakDriverHandle};
 use crate::select::selector::PublishedSelector;
 use tidings_core::records::{Instance, Key};
 use tidings_core::view::ServiceInstance;
 
-/// The most absent workers in a notice, which keeps it below 10 kB. Callers wait for any further ones until they are
-/// down.
+/// The most absent workers in a notice, which keeps it small. Callers wait for any further ones until they are down.
 pub(super) const ABSENCES_MAX: usize = 256;
 
 /// Each worker times a grace itself. So it also states for which silent workers it waits, and whose keys it has taken.
@@ -26,11 +26,32 @@ pub(super) struct WorkerNotice {
     pub(super) waits_for: Vec<(u64, u32)>,
     /// The token of each silent instance whose grace has ended.
     pub(super) has_replaced: Vec<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) replicas: Option<usize>,
+    /// With replicas: the hashes of the zone and of the member's name, for each entry of `waits_for`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) waits_at: Vec<(u64, u64)>,
+    /// Whether this worker receives keys while it starts.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) receives: bool,
+    /// Whether it holds its keys while it drains. One that has never served has none.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) hands_over: bool,
+    /// The token of each instance that has lately got its keys back, and a number that differs for each return.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) returns: Vec<(u64, u64)>,
 }
 
 impl WorkerNotice {
     pub(super) fn of(offered: &ServiceInstance) -> Option<Self> {
         serde_json::from_str(offered.instance.meta.get(Instance::WORKER)?).ok()
+    }
+
+    pub(super) fn awaited(&self) -> impl Iterator<Item = Bidder> {
+        self.waits_for.iter().enumerate().map(|(index, &(hash, weight))| {
+            let (zone, worker) = self.waits_at.get(index).copied().unwrap_or((0, hash));
+            Bidder { hash, phase: Phase::Serving, weight, zone, worker }
+        })
     }
 }
 

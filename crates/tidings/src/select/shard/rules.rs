@@ -4,11 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::assignment::{ShardInstance, Shards};
+use super::assignment::{ShardInstance, Shards, seat};
 use super::notice::{ABSENCES_MAX, WorkerNotice};
+use super::placement::{Bidder, Phase, Seat};
+use super::returns::SeenReturns;
 use crate::select::selector::PublishedSelector;
 use crate::select::{InstanceRef, Selector};
 use tidings_core::membership::{Member, MemberState, NodeId};
+use tidings_core::records::InstanceStatus;
 use tidings_core::time::Time;
 use tidings_core::view::{KeepReason, Members, Service, ServiceInstance};
 
@@ -44,18 +47,22 @@ pub(super) struct OwnershipRules {
     selector: Selector,
     grace: Duration,
     stated_workers: Option<usize>,
+    replicas: Option<usize>,
+    has_handover: bool,
+    has_served: bool,
     /// The most workers that were reached at once, but no more than may still run. So a worker that replaces a silent
     /// one does not add to the number.
     seen_workers: usize,
     absences: BTreeMap<InstanceRef, Absence>,
     /// The instances that were healthy at the last decision.
     served: Vec<ServiceInstance>,
+    returns: SeenReturns,
 }
 
 /// An instance that served until its member fell silent.
 #[derive(Debug)]
 struct Absence {
-    instance: ShardInstance,
+    seat: Seat<ShardInstance>,
     grace_ends: Time,
     /// Until when callers may not know of the restart that has ended the grace.
     return_spreads_until: Time,
@@ -63,7 +70,7 @@ struct Absence {
 
 impl Absence {
     fn of(one: &ServiceInstance, grace_ends: Time) -> Self {
-        Self { instance: ShardInstance::of(one), grace_ends, return_spreads_until: Time::ZERO }
+        Self { seat: seat(one, Phase::Serving), grace_ends, return_spreads_until: Time::ZERO }
     }
 
     fn ends(&self) -> Time {
@@ -77,9 +84,13 @@ impl OwnershipRules {
             selector,
             grace: Duration::ZERO,
             stated_workers: None,
+            replicas: None,
+            has_handover: false,
+            has_served: false,
             seen_workers: 0,
             absences: BTreeMap::new(),
             served: Vec::new(),
+            returns: SeenReturns::default(),
         }
     }
 
@@ -91,9 +102,24 @@ impl OwnershipRules {
         self.stated_workers = Some(workers);
     }
 
-    /// The healthy instances and those within their grace time, if this worker may own keys.
+    pub(super) fn set_replicas(&mut self, replicas: usize) {
+        self.replicas = Some(replicas);
+    }
+
+    pub(super) fn enable_handover(&mut self) {
+        self.has_handover = true;
+    }
+
+    /// Whether the workers tell each other of their returns. Plain workers do not: there may be thousands of them, and
+    /// each would publish a change for each return.
+    pub(super) fn tracks_returns(&self) -> bool {
+        !self.grace.is_zero() || self.replicas.is_some() || self.has_handover
+    }
+
+    /// The instances that have a [phase](phase_of), and those within their grace time, if this worker may own keys.
     pub(super) fn decide(&mut self, service: &Service, me: NodeId, now: Time) -> Result<Shards, Abstention> {
         let accepted: Vec<_> = service.all().iter().filter(|one| self.selector.mismatch(one).is_none()).collect();
+        self.has_served |= accepted.iter().any(|one| one.member.peer.id == me && one.instance.status.is_serving());
         if let Err(abstention) = check_contact(service).and_then(|()| self.check_majority(&accepted, me, now)) {
             // The silent workers may be running on the other side. Their grace begins when this worker is back, or it
             // would take the keys of those that it hears last.
@@ -102,9 +128,21 @@ impl OwnershipRules {
         }
         self.note_absences(&accepted, now);
         self.end_grace_of_returned(&accepted, now);
-        self.served = accepted.into_iter().filter(|one| one.is_healthy_on_its_machine()).cloned().collect();
-        let healthy = self.served.iter().map(ShardInstance::of);
-        Ok(Shards::among(healthy.chain(self.within_grace(now).map(|absence| absence.instance.clone()))))
+        self.served = accepted.iter().copied().filter(|one| one.is_healthy_on_its_machine()).cloned().collect();
+        let answering = accepted.iter().filter_map(|one| Some(seat(one, phase_of(one)?)));
+        let awaited = self.within_grace(now).map(|absence| absence.seat.clone());
+        let shards = Shards::among(answering.chain(awaited), self.replicas.unwrap_or(1));
+        if self.tracks_returns() {
+            self.note_returns(&accepted, &shards, now);
+        }
+        Ok(shards)
+    }
+
+    fn note_returns(&mut self, accepted: &[&ServiceInstance], shards: &Shards, now: Time) {
+        let seated: BTreeSet<_> = shards.placement.seats().iter().map(|(_, one)| one.place.token()).collect();
+        let has_begun = |one: &&&ServiceInstance| !is_reached(one) || one.instance.status != InstanceStatus::Starting;
+        let listed = accepted.iter().filter(has_begun).map(|one| InstanceRef::of(one).token());
+        self.returns.note(listed.filter(|token| !seated.contains(token)).collect(), seated.into_iter(), now);
     }
 
     /// What callers must know of the last decision. Without a grace, a silent worker changes no notice.
@@ -112,21 +150,26 @@ impl OwnershipRules {
         let is_awaited = |absence: &Absence| now < absence.grace_ends || self.has_just_returned(absence, now);
         let ended = self.absences.iter().filter(|(_, absence)| !self.grace.is_zero() && !is_awaited(absence));
         let awaited = self.absences.values().filter(|absence| is_awaited(absence));
-        let waited_for = awaited.map(|absence| (absence.instance.hash, absence.instance.weight));
+        let awaited: Vec<_> = awaited.map(|absence| absence.seat.0).take(ABSENCES_MAX).collect();
         WorkerNotice {
             selector: PublishedSelector::of(&self.selector),
             grace_ms: u64::try_from(self.grace.as_millis()).unwrap_or(u64::MAX),
             majority_of: self.stated_workers,
             lacks_majority: abstention.is_some() && self.stated_workers.is_some(),
-            waits_for: waited_for.take(ABSENCES_MAX).collect(),
+            waits_for: awaited.iter().map(|one| (one.hash, one.weight)).collect(),
             has_replaced: ended.map(|(place, _)| place.token()).take(ABSENCES_MAX).collect(),
+            replicas: self.replicas,
+            waits_at: self.replicas.map_or_default(|_| awaited.iter().map(|one| (one.zone, one.worker)).collect()),
+            receives: self.has_handover,
+            hands_over: self.has_handover && self.has_served,
+            returns: self.returns.for_notice(),
         }
     }
 
     /// Whether the worker has restarted a moment ago, and owns the same keys again.
     fn has_just_returned(&self, absence: &Absence, now: Time) -> bool {
-        let is_same = |one: ShardInstance| one.has_name_of(&absence.instance) && one.weight == absence.instance.weight;
-        now < absence.return_spreads_until && self.served.iter().map(ShardInstance::of).any(is_same)
+        let is_same = |one| Bidder::new(one, Phase::Serving) == absence.seat.0;
+        now < absence.return_spreads_until && self.served.iter().any(is_same)
     }
 
     pub(super) fn is_worker(&self, offered: &ServiceInstance) -> bool {
@@ -196,9 +239,12 @@ impl OwnershipRules {
     fn end_grace_of_returned(&mut self, accepted: &[&ServiceInstance], now: Time) {
         for one in accepted.iter().filter(|one| is_reached(one)) {
             self.absences.remove(&InstanceRef::of(one));
+            if one.instance.status == InstanceStatus::Starting {
+                continue;
+            }
             // The absence of an earlier start is kept, so that it gets no second grace.
-            let returned = ShardInstance::of(one);
-            for earlier in self.absences.values_mut().filter(|absence| absence.instance.has_name_of(&returned)) {
+            let returned = Bidder::new(one, Phase::Serving);
+            for earlier in self.absences.values_mut().filter(|absence| absence.seat.0.hash == returned.hash) {
                 if now < earlier.grace_ends {
                     earlier.return_spreads_until = now + RETURN_SPREADS_WITHIN;
                 }
@@ -230,6 +276,17 @@ fn quiet_for(one: &ServiceInstance, me: NodeId, now: Time) -> Duration {
 
 pub(super) fn is_reached(one: &ServiceInstance) -> bool {
     one.is_present && one.member.state == MemberState::Reachable
+}
+
+/// The part of an instance that answers; `None` if it gets no keys.
+pub(super) fn phase_of(one: &ServiceInstance) -> Option<Phase> {
+    match one.instance.status {
+        _ if one.is_healthy_on_its_machine() => Some(Phase::Serving),
+        _ if !is_reached(one) => None,
+        InstanceStatus::Starting => WorkerNotice::of(one)?.receives.then_some(Phase::Starting),
+        InstanceStatus::Draining => WorkerNotice::of(one)?.hands_over.then_some(Phase::Draining),
+        _ => None,
+    }
 }
 
 /// Whether the instance is gone without notice. One that drains or fails its check has given up its keys itself.

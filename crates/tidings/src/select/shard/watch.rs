@@ -6,12 +6,14 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use super::notice::NoticePublisher;
-use super::rules::{Abstention, OwnershipRules};
+use super::placement::{Phase, REPLICAS_MAX};
+use super::returns::OwnReturns;
+use super::rules::{Abstention, OwnershipRules, phase_of};
 use super::{KeyChanges, OwnedKeys, Shards};
 use crate::NODE_LOG;
 use crate::driver::{SharedDriverState, WeakDriverHandle};
-use crate::registry::{Registry, ServiceWatch};
-use crate::select::Selector;
+use crate::registry::{Pass, Registry, ServiceWatch};
+use crate::select::{Selector, SettingError};
 use tidings_core::membership::Member;
 use tidings_core::time::Time;
 use tidings_core::view::{Service, StopReason, ViewControl, ViewReader};
@@ -36,6 +38,17 @@ pub struct KeyWatch<K> {
     abstention: Option<Abstention>,
     /// The decision for which the owned keys are current.
     applied: Option<Result<Shards, Abstention>>,
+    returns: OwnReturns,
+    handover: Option<Handover>,
+}
+
+#[derive(Debug)]
+struct Handover {
+    /// Makes a drain of the member wait. `None` if the drain had begun already.
+    _pass: Option<Pass>,
+    /// The phase of this member's instance at the last decision.
+    phase: Option<Phase>,
+    reported: Option<Phase>,
 }
 
 impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
@@ -54,6 +67,8 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
             gauge: registry.seam().service_counters().add_key_watch(service),
             abstention: None,
             applied: None,
+            returns: OwnReturns::default(),
+            handover: None,
         }
     }
 
@@ -81,6 +96,38 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         self
     }
 
+    /// Gives each key to this many workers; default 1. They lie in different zones while there are enough zones. A
+    /// worker that comes or goes changes at most one replica of a key. Callers find the workers with
+    /// [`ServiceClient::replicas`](crate::ServiceClient::replicas).
+    ///
+    /// # Errors
+    /// `count` is not 1 to [`REPLICAS_MAX`].
+    pub fn with_replicas(mut self, count: usize) -> Result<Self, SettingError> {
+        if !(1..=REPLICAS_MAX).contains(&count) {
+            return Err(SettingError::Replicas { count });
+        }
+        self.rules.set_replicas(count);
+        Ok(self)
+    }
+
+    /// Lets this worker receive keys before it serves, and hand them over before it leaves.
+    ///
+    /// - Register the instance as [`Starting`](crate::InstanceStatus::Starting). The watch reports its future keys as
+    ///   [`incoming`](KeyChanges::incoming). Fetch their data, and then set the status to `Passing`.
+    /// - When the worker [drains](KeyChanges::is_draining), it keeps its keys, and they become incoming at their next
+    ///   holders. Copy the data there, and then call [`finish_handover`](Self::finish_handover). A drain of the member
+    ///   waits for that until its time is up.
+    #[must_use]
+    pub fn with_handover(mut self) -> Self {
+        self.rules.enable_handover();
+        self.handover = Some(Handover { _pass: self.shared.gate.task().ok(), phase: None, reported: None });
+        self
+    }
+
+    /// Lets the next holders take the keys of this draining worker, and lets its drain end. Dropping the watch does the
+    /// same.
+    pub fn finish_handover(self) {}
+
     /// Replaces the set of keys, for this worker only. [`next`](Self::next) then reports the new keys that the member
     /// owns as gained, and the removed ones as lost. No other key moves.
     ///
@@ -106,8 +153,8 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         self.applied = None;
     }
 
-    /// Waits until the member gains or loses keys, and returns them. Call it again at once, and run the jobs in other
-    /// tasks. The future can be dropped and created again without losing a change.
+    /// Waits until the member gains or loses keys, or another fact of [`KeyChanges`] is new. Call it again at once, and
+    /// run the jobs in other tasks. The future can be dropped and created again without losing a change.
     ///
     /// The member owns no keys while others may have them: while it is joining or isolated, and while it has met no
     /// member although it was given join targets other than itself. When the member stops, it loses its last keys.
@@ -133,51 +180,83 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
             let view_changed = shared.hub.next_publication();
             let now = shared.clock.now();
             if let Some(moved) = self.update(now) {
-                let (service, gained, lost) = (self.watch.current().name(), moved.gained.len(), moved.lost.len());
-                tracing::info!(target: NODE_LOG, gained, lost, owned = self.held().len(), "keys of {service} moved");
+                self.log(&moved);
                 return Ok(moved);
             }
-            let until_due = self.rules.next_due(now).map(|due| due.since(now));
+            let due = self.rules.next_due(now).into_iter().chain(self.returns.report_at()).min();
+            let until_due = due.map(|due| due.since(now));
+            let awaits_drain = self.handover.as_ref().is_some_and(|it| it.phase != Some(Phase::Draining));
             tokio::select! {
                 published = self.watch.published() => published?,
                 over = sleep(&self.driver, until_due) => over?,
+                () = shared.gate.closed(), if awaits_drain => {}
                 // The first member that this one meets may have no instance of the service.
                 () = view_changed, if self.abstention == Some(Abstention::Alone) => {}
             }
         }
     }
 
+    fn log(&self, moved: &KeyChanges<K>) {
+        let (service, gained, lost) = (self.watch.current().name(), moved.gained.len(), moved.lost.len());
+        if moved.was_out {
+            tracing::warn!(target: NODE_LOG, "other workers of {service} had taken this member's keys for a while");
+        }
+        if !moved.is_empty() {
+            let incoming = Some(moved.incoming.len()).filter(|count| *count > 0);
+            tracing::info!(target: NODE_LOG, gained, lost, incoming, owned = self.held().len(),
+                "keys of {service} moved");
+        }
+    }
+
     fn update(&mut self, now: Time) -> Option<KeyChanges<K>> {
+        let mut moved = self.move_keys(now);
+        moved.was_out = self.returns.take_report(now);
+        let mut has_news = moved.was_out || !moved.is_empty();
+        if let Some(Handover { phase, reported, .. }) = &mut self.handover {
+            moved.is_starting = *phase == Some(Phase::Starting);
+            moved.is_draining = *phase == Some(Phase::Draining);
+            has_news |= std::mem::replace(reported, *phase) != *phase;
+        }
+        has_news.then_some(moved)
+    }
+
+    fn move_keys(&mut self, now: Time) -> KeyChanges<K> {
         // The member may have got a new id since the last call.
         let me_before = self.owned.me();
         self.owned.set_me(self.shared.peer().id);
         let decision = self.decide(now);
         if self.owned.me() == me_before && self.applied.as_ref() == Some(&decision) {
             decision.into_iter().for_each(|shards| self.owned.refresh(shards));
-            return None;
+            return self.owned.no_changes();
         }
         self.note_abstention(decision.as_ref().err().copied());
-        let moved = match self.applied.insert(decision) {
+        match self.applied.insert(decision) {
             Ok(shards) => self.owned.update(shards),
             Err(_) => self.owned.give_up(),
-        };
-        Some(moved).filter(|moved| !moved.is_empty())
+        }
     }
 
     fn decide(&mut self, now: Time) -> Result<Shards, Abstention> {
+        self.note_phase(None);
         if self.shared.has_named_targets && self.reader.is_alone() {
             return Err(Abstention::Alone);
         }
         // The snapshot of the watch may still be from the time when the member was alone.
-        let name = self.watch.current().name();
-        let service = self.reader.service(name).unwrap_or_else(|| Arc::new(Service::empty(name)));
+        let name = Arc::clone(self.watch.current().name());
+        let service = self.reader.service(&name).unwrap_or_else(|| Arc::new(Service::empty(&name)));
         let surplus_before = self.rules.surplus();
         let has_ended = |one: &Member| self.shared.was_forgotten(one) || self.shared.restarts.has(one.peer.id, now);
         self.rules.note_restarts(&self.reader.members(), has_ended, now);
         let decision = self.rules.decide(&service, self.owned.me(), now);
         let me = self.owned.me();
-        let own = service.all().iter().filter(|one| one.member.peer.id == me && self.rules.is_worker(one));
-        self.notices.publish(&self.rules.notice(decision.as_ref().err().copied(), now), own);
+        let workers: Vec<_> = service.all().iter().filter(|one| self.rules.is_worker(one)).collect();
+        let own = workers.iter().copied().filter(|one| one.member.peer.id == me);
+        self.notices.publish(&self.rules.notice(decision.as_ref().err().copied(), now), own.clone());
+        // A worker that may own no keys does not know its incoming ones yet.
+        self.note_phase(own.filter_map(phase_of).filter(|phase| decision.is_ok() || *phase != Phase::Starting).min());
+        if self.rules.tracks_returns() {
+            self.returns.note(&workers, self.shared.peer(), now);
+        }
         for worker in self.rules.workers_to_probe(&service, self.owned.me(), now) {
             ViewControl(&self.reader).doubt(worker);
         }
@@ -187,6 +266,16 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
                 "the workers of {name} are {surplus} more than stated; if they stay, raise `with_majority_of`");
         }
         decision
+    }
+
+    fn note_phase(&mut self, of_instance: Option<Phase>) {
+        let Some(handover) = &mut self.handover else { return };
+        // The gate closes when all members know of the drain, so that all writers include the next holders.
+        if self.shared.gate.is_closed() {
+            handover.phase = Some(Phase::Draining);
+        } else if !self.shared.has_drain_begun.load(Relaxed) {
+            handover.phase = of_instance;
+        }
     }
 
     fn note_abstention(&mut self, abstention: Option<Abstention>) {

@@ -13,6 +13,7 @@ mod network;
 mod overlapping;
 mod pauses;
 mod preferences;
+mod replicas;
 mod shards;
 mod survival;
 
