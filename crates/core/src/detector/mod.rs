@@ -347,6 +347,11 @@ impl Detector {
         }
     }
 
+    /// Notes that the successor was reported. The next one has no observer until a round asks it for heartbeats.
+    pub(crate) fn note_lost_successor(&mut self, now: Time) {
+        self.rounds.next_at = self.rounds.next_at.min(now);
+    }
+
     /// Postpones the next round while there is no other member to probe.
     pub(crate) fn postpone_round(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
         self.rounds.next_at = now + self.prober.settings.probe_interval.mul_f64(rng.random_range(0.0..1.0));

@@ -29,7 +29,7 @@ impl Detector {
                 prober.links.late_answers.assume_spike(now, id, slowest);
             }
             for _ in 0..rng.random_range(-4..=4) {
-                self.suspicions.backoffs.note_cleared(now, id);
+                self.suspicions.backoffs.note_cleared(now, id, None);
             }
         }
     }

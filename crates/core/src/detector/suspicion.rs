@@ -32,6 +32,9 @@ const SUSPICIONS_WHILE_DEAF_MAX: usize = 2;
 /// How long to wait for the report of a helper before asking it again.
 const ASK_HELPER_AGAIN_AFTER: Duration = Duration::from_millis(150);
 
+/// A single helper gets this many probe timeouts to reach the suspect, before others are asked.
+const SINGLE_HELPER_TIMEOUTS: u32 = 2;
+
 /// How long a suspicion stays open. On slow links it stays open longer: see [`SUSPICION_TIMEOUTS_MIN`].
 const SUSPICION_OPEN_FOR: Duration = Duration::from_millis(1_500);
 /// Minimum time that a suspicion stays open, in probe timeouts. On slow links helpers take longer to report. If there
@@ -260,7 +263,14 @@ impl Suspicions {
             slowest_answer: Duration::ZERO,
         };
         self.open.insert(id, suspicion);
-        self.ask_further_helpers(now, id, prober.settings.indirect_probes, roster, rng, prober);
+        // Behind a lasting cut, a member is suspected again and again. Each time, a whole set of helpers would be a
+        // further chance that only those on this side of the cut report.
+        let known =
+            self.backoffs.known_helper(id).filter(|by| roster.is_reachable(*by) && !self.suspects.contains(*by));
+        match known.filter(|_| !is_final && prober.settings.uses(DetectorMechanism::KnownHelper)) {
+            Some(by) => self.ask_helper(now, id, by, roster, prober),
+            None => self.ask_further_helpers(now, id, prober.settings.indirect_probes, roster, rng, prober),
+        }
         let helpers = self.open[&id].helpers.len();
         prober.add_to_history(id, Observation::HelpersAsked { helpers, is_final });
     }
@@ -466,7 +476,9 @@ impl Suspicions {
         }
         let suspicion = &self.open[&id];
         // There may have been too few helpers at first.
-        lost = lost.max(prober.settings.indirect_probes.saturating_sub(suspicion.helpers.len()));
+        if suspicion.helpers.len() != 1 || now >= suspicion.opened + timeout * SINGLE_HELPER_TIMEOUTS {
+            lost = lost.max(prober.settings.indirect_probes.saturating_sub(suspicion.helpers.len()));
+        }
         let gap = probe_gap(suspicion.is_final, timeout, prober);
         self.ask_further_helpers(now, id, lost, roster, rng, prober);
         let burst = &mut self.open.get_mut(&id).expect("just looked at").burst;
@@ -538,7 +550,7 @@ impl Suspicions {
             SuspicionState::Open => {}
             SuspicionState::Cleared { by } => {
                 let Some(suspicion) = self.open.remove(&id) else { return };
-                self.backoffs.note_cleared(now, id);
+                self.backoffs.note_cleared(now, id, by);
                 if suspicion.is_final {
                     prober.act(DetectorAction::NotGone { id, by });
                 }

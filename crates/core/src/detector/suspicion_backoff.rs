@@ -17,6 +17,8 @@ struct SuspicionBackoff {
     cleared_count: u32,
     /// No new suspicion of the member begins before this time.
     until: Time,
+    /// The helper that reached the member when it was last suspected.
+    cleared_by: Option<NodeId>,
 }
 
 /// Members that are not suspected again for a while, mostly because others reach them.
@@ -36,9 +38,15 @@ impl SuspicionBackoffs {
         self.by_member.get(&id).is_some_and(|backoff| backoff.cleared_count > 0)
     }
 
+    pub(super) fn known_helper(&self, id: NodeId) -> Option<NodeId> {
+        self.by_member.get(&id)?.cleared_by
+    }
+
     /// Delays the next suspicion of a member, because others reach it.
-    pub(super) fn note_cleared(&mut self, now: Time, id: NodeId) {
-        let backoff = self.by_member.entry(id).or_insert(SuspicionBackoff { cleared_count: 0, until: now });
+    pub(super) fn note_cleared(&mut self, now: Time, id: NodeId, by: Option<NodeId>) {
+        let first = SuspicionBackoff { cleared_count: 0, until: now, cleared_by: None };
+        let backoff = self.by_member.entry(id).or_insert(first);
+        backoff.cleared_by = by;
         let seconds = (1 << backoff.cleared_count.min(3)).min(SUSPICION_BACKOFF_SECONDS_MAX);
         backoff.until = now + Duration::from_secs(1) * seconds;
         backoff.cleared_count += 1;
@@ -54,7 +62,7 @@ impl SuspicionBackoffs {
     /// Delays the next final check of a member: if it were repeated at once, chance would find the member gone in the
     /// end.
     pub(super) fn note_final_check(&mut self, id: NodeId, until: Time) {
-        self.by_member.insert(id, SuspicionBackoff { cleared_count: 0, until });
+        self.by_member.insert(id, SuspicionBackoff { cleared_count: 0, until, cleared_by: None });
     }
 
     /// Ends that delay after a final check with helpers that found no sign of life. It may have lacked probes, or met a

@@ -440,6 +440,7 @@ impl Node {
     pub(super) fn apply_update(&mut self, now: Time, update: &StatusUpdate, out: &mut Outbox) {
         let id = update.subject;
         let was_reachable = self.roster.is_reachable(id);
+        let was_successor = self.roster.successor() == Some(id);
         let was_down_without_proof = self.roster.get(id).is_some_and(RosterEntry::is_down_without_proof);
         let was_suspect = self.roster.get(id).is_some_and(|entry| entry.state == MemberState::Suspect);
         if !self.roster.apply_update(update, now) {
@@ -460,6 +461,9 @@ impl Node {
             Finding::Silent | Finding::Refused | Finding::Lossy => {
                 self.counters.members_unreachable += u64::from(was_reachable);
                 self.detector.bring_round_forward(now, &mut self.rng);
+                if was_successor {
+                    self.detector.note_lost_successor(now);
+                }
                 self.own.notices.note_lost(id);
                 match update.finding {
                     // If the host has refused a quorum of members, no refutation is to be expected.
