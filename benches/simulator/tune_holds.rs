@@ -2,8 +2,8 @@
 //! The offered rows are the answer, and the confirmed choices if the wishes conflict.
 //!
 //! `cargo run --release -p tidings-benches --features simulator --example tune_holds -- [QUESTIONS [SEED]]`. The exit
-//! code is 1 if, in twenty questions, more than one "met" is wrong, more than two answers leave detection or traffic
-//! open, or a figure of an answer is off.
+//! code is 1 if, in twenty questions, more than one "met" is wrong, more than two answers leave a goal open,
+//! or a figure of an answer is off.
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -44,7 +44,7 @@ const HOURS_PER_MONTH: f64 = 730.0;
 struct Tally {
     met: u64,
     wrongly_met: u64,
-    /// Answers with a verdict other than "not shown" for both detection and traffic.
+    /// Answers with a verdict other than "not proven" for every goal.
     definite: u64,
     /// In answers: 99th percentiles that are over 20 % too low, and traffic that is over 10 % off.
     figures_off: u64,
@@ -61,8 +61,9 @@ fn main() -> ExitCode {
         let advice = advise(&question, false, &|| began.elapsed() > TIME_MAX).expect("the question is valid");
         println!("{seed}: {words}\n  after {:.0?}: {}", began.elapsed(), advice.headline());
         let result = json!(advice);
+        println!("  {}", result["verdicts"]);
         tally.definite +=
-            u64::from(["detection", "traffic"].iter().all(|wish| result["verdicts"][wish] != "not_shown"));
+            u64::from(["detection", "ejections", "traffic"].iter().all(|wish| result["verdicts"][wish] != "not_shown"));
         for row in offered_rows(&result) {
             let settings = TUNED.map(|name| (name.to_owned(), row[name].as_str().expect("a time").to_owned()));
             let scenario = at_point(advice.scenario(), "a row", &settings).expect("tune offers valid settings");

@@ -230,13 +230,14 @@ pub(crate) fn fault_table(rows: &[SweepResult]) -> Vec<Vec<String>> {
         return Vec::new();
     }
     let axes = rows[0].point.iter().map(|(name, _)| name.as_str());
-    let heads = axes.chain(["step"]).chain(FaultFigure::ALL.map(FaultFigure::head));
+    let heads = axes.chain(["fault"]).chain(FaultFigure::ALL.map(FaultFigure::head));
     let mut lines = vec![heads.map(str::to_owned).collect()];
     for fault in faults {
         lines.extend(rows.iter().map(|row| {
             let values = row.point.iter().map(|(_, value)| value.clone());
             let cells = FaultFigure::ALL.map(|figure| row.cell(&figure.name(fault)));
-            values.chain([format!("fault{fault}")]).chain(cells).collect()
+            let step = row.steps.get(fault.step_index()).map_or_default(|step| format!(": {step}"));
+            values.chain([format!("{fault}{step}")]).chain(cells).collect()
         }));
     }
     lines

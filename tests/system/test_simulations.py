@@ -89,7 +89,12 @@ def test_equal_seeds_give_equal_runs_in_both_profiles(simulator, debug_simulator
 
 
 @pytest.mark.parametrize(
-    "example", [pytest.param("tune_holds", marks=step("tune-holds")), pytest.param("layers", marks=step("layers"))]
+    "example",
+    [
+        pytest.param("tune_holds", marks=step("tune-holds")),
+        pytest.param("tune_windows", marks=step("tune-holds")),
+        pytest.param("layers", marks=step("layers")),
+    ],
 )
 def test_an_experiment_holds(example):
     run(

@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use crate::figures::fault_figures::{FaultFigure, FaultNumber};
-use crate::figures::glossary::meaning;
+use crate::figures::glossary::{meaning, with_unit};
 use crate::tune::TuneAdvice;
 use result_file::ResultText;
 use runs::RunComparison;
@@ -86,13 +86,13 @@ fn explanation(metric: &str) -> String {
 }
 
 fn table(heads: &[String], lines: &[Vec<String>]) -> String {
-    let row = |tag: &str, cells: &[String]| {
-        let cells: String = cells.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape(cell))).collect();
-        // A screen reader has nothing to announce for an empty head.
-        format!("<tr>{}</tr>\n", cells.replace("<th></th>", "<td></td>"))
-    };
-    let rows: String = lines.iter().map(|cells| row("td", cells)).collect();
-    format!("<section tabindex=\"0\"><table>{}{rows}</table></section>", row("th", heads))
+    // A narrow screen shows each cell beside its head.
+    let cell = |(head, cell): (&String, &String)| format!("<td data-head=\"{}\">{}</td>", escape(head), escape(cell));
+    let row = |cells| format!("<tr>{}</tr>\n", heads.iter().zip(cells).map(cell).collect::<String>());
+    let rows: String = lines.iter().map(row).collect();
+    let heads: String = heads.iter().map(|head| format!("<th>{}</th>", escape(head))).collect();
+    // A screen reader has nothing to announce for an empty head.
+    format!("<table class=\"rows\"><tr>{}</tr>\n{rows}</table>", heads.replace("<th></th>", "<td></td>"))
 }
 
 /// Explains the columns of a table of faults.
@@ -154,7 +154,7 @@ fn pareto(file: &TuneFile) -> String {
         x(corner.0) - left,
         bottom - y(corner.1)
     );
-    axes(&mut svg, (left, bottom), (wide, high), (&x, &y));
+    axes(&mut svg, (left, bottom), (wide, high), (&x, &y), ("bytes_", "_s"));
     for (row, (across, up)) in &points {
         let class = if row.is_chosen { "chosen" } else { "dot" };
         let at_x = x(*across);
@@ -184,14 +184,16 @@ fn pareto(file: &TuneFile) -> String {
     format!("<h3>Seconds until every member knows of a crash (99 of 100)</h3>\n{svg}</svg>\n")
 }
 
-/// Draws the lines and numbers of both axes, which begin at zero.
+/// Draws the lines and numbers of both axes, which begin at zero. They have the units of the two metrics.
 fn axes(
     svg: &mut String,
     (left, bottom): (f64, f64),
     (wide, high): (f64, f64),
     (x, y): (&dyn Fn(f64) -> f64, &dyn Fn(f64) -> f64),
+    (across, up): (&str, &str),
 ) {
-    for (value, text) in round_marks(high) {
+    for (value, _) in round_marks(high) {
+        let text = with_unit(up, value);
         let at_y = y(value);
         let _ = writeln!(
             svg,
@@ -202,7 +204,8 @@ fn axes(
             at_y + 4.0
         );
     }
-    for (value, text) in round_marks(wide) {
+    for (value, _) in round_marks(wide) {
+        let text = with_unit(across, value);
         let _ =
             writeln!(svg, "<text x=\"{:.1}\" y=\"{}\" text-anchor=\"middle\">{text}</text>", x(value), bottom + 16.0);
     }

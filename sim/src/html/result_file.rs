@@ -84,6 +84,9 @@ impl<'a> ResultText<'a> {
 
     fn sweep(&self) -> Result<Vec<SweepResult>, String> {
         let rows: Vec<SweepResult> = self.parse()?;
+        if rows.is_empty() {
+            return Err(self.error("the list has no rows; write the file with `sweep --format json`"));
+        }
         let Some(format) = rows.iter().map(|row| row.format).find(|format| *format > SweepResult::FORMAT) else {
             return Ok(rows);
         };
@@ -132,6 +135,7 @@ mod tests {
             let error = error_of(text);
             assert!(error.contains("this is no result") && error.contains(why), "{error}");
         }
+        assert!(error_of("[]").contains("has no rows"));
         assert!(error_of(r#"{"other":[1,2]}"#).contains("missing field `seed`"));
     }
 

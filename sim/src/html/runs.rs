@@ -14,7 +14,7 @@ use crate::scenario::{Scenario, about, first_sentence};
 use crate::sweep::{in_words, is_field_of_scenario};
 
 const EARLIER_MEANINGS: &str = "This file is from a release before 0.2.0. Its healing time ends when the views are \
-    equal, which can be before the members call each other again. Its rate of ejections includes the start.";
+    equal, which can be before the members call each other again. Its rate of false reports includes the start.";
 
 /// The contents of the file that `run --result` writes.
 #[derive(Debug, Serialize, Deserialize)]
@@ -51,7 +51,10 @@ fn without_absent_figures<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
 }
 
 impl RunResult {
-    const FORMAT: u32 = 2;
+    const FORMAT: u32 = 3;
+
+    /// The first format in which the figures have today's meanings.
+    const FORMAT_OF_0_2_0: u32 = 2;
 
     /// The result of a run of `scenario`, which is the scenario file `text` with the settings in `changed`.
     pub fn new(text: &str, changed: Vec<(String, String)>, scenario: &Scenario, outcome: RunOutcome) -> Self {
@@ -96,7 +99,7 @@ impl RunResult {
                 format!("<small>only {noticed} of {crashes} crashes became known to all</small>")
             }
             "false_downs" if ejections > 0.0 => {
-                format!("<small>and {ejections} ejections of members that were running or only paused</small>")
+                format!("<small>false reports, also of members that only paused: {ejections}</small>")
             }
             "false_downs" if faulty > 0.0 => format!("<small>and {faulty} about paused or faulty members</small>"),
             _ => String::new(),
@@ -110,7 +113,7 @@ impl RunResult {
     fn pass_or_fail(&self, name: &str) -> String {
         let changed = each(&self.changed, |(name, value)| escape(&format!(", {name}={value}")));
         let run = format!("<p><b>{}</b> (seed {}{changed}):", escape(name), self.seed);
-        let earlier = (self.format < Self::FORMAT).then(|| EARLIER_MEANINGS.to_owned());
+        let earlier = (self.format < Self::FORMAT_OF_0_2_0).then(|| EARLIER_MEANINGS.to_owned());
         let notes = each(unlisted_members(&self.figures).into_iter().chain(earlier), |line| format!("<p>{line}</p>"));
         if self.failures.is_empty() {
             return format!("{run} <b class=\"ok\">all checks passed</b></p>{notes}");
@@ -217,6 +220,8 @@ impl RunComparison<'_> {
 
     fn differences(&self) -> String {
         let mut names = self.setting_names();
+        // Limits decide nothing in a run, and some follow from the settings.
+        names.retain(|name| !name.starts_with("expect."));
         names.retain(|name| self.0.iter().any(|(_, run)| run.setting(name) != self.0[0].1.setting(name)));
         if names.is_empty() {
             return String::new();

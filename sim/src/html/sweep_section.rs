@@ -28,7 +28,7 @@ const AVERAGED: &str =
     "This file is from a release before 0.2.0, so its percentiles and maxima are means over the runs.";
 
 pub(super) fn section(name: &str, rows: &[SweepResult]) -> String {
-    let mut html = format!("<section tabindex=\"0\"><h2>{}</h2>\n", escape(name));
+    let mut html = format!("<h2>{}</h2>\n", escape(name));
     html.extend(rows.first().map(introduction));
     for row in rows {
         let Some((seed, why)) = row.failures.first() else { continue };
@@ -47,7 +47,7 @@ pub(super) fn section(name: &str, rows: &[SweepResult]) -> String {
     }
     let shown: Vec<&str> = SHOWN.iter().copied().filter(is_measured).collect();
     html.extend(shown.chunks(FIGURES_PER_TABLE).map(|names| figure_table(rows, names)));
-    html + "</section>\n"
+    html
 }
 
 fn introduction(row: &SweepResult) -> String {
@@ -98,7 +98,7 @@ fn chart(rows: &[SweepResult], horizontal: &str, vertical: &str) -> String {
     let x = |value: f64| left + value / wide * (WIDTH - left - 20.0);
     let y = |value: f64| BOTTOM - value / high * (BOTTOM - 16.0);
     let mut svg = format!("<svg viewBox=\"0 0 {WIDTH} 340\" role=\"img\" aria-label=\"{vertical} by {horizontal}\">\n");
-    axes(&mut svg, (left, BOTTOM), (wide, high), (&x, &y));
+    axes(&mut svg, (left, BOTTOM), (wide, high), (&x, &y), (horizontal, vertical));
     let mut labels = PointLabels::around(points.iter().map(|point| (x(point.across), y(point.up))));
     for ChartPoint { row, across, up, bar } in &points {
         let (at_x, at_y, low, top) = (x(*across), y(*up), y(bar.0), y(bar.1));
@@ -122,7 +122,8 @@ fn chart(rows: &[SweepResult], horizontal: &str, vertical: &str) -> String {
     let _ = writeln!(svg, "<text x=\"{right}\" y=\"{below}\" text-anchor=\"end\">{across}, {horizontal}</text>");
     let settings = escape(&points[0].row.point.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", "));
     let _ = writeln!(svg, "<text x=\"{left}\" y=\"{below}\">At each point: {settings}</text>");
-    format!("<h3>{} <code>{vertical}</code></h3>{}\n{svg}</svg>\n", title(vertical), explanation(vertical))
+    let head = format!("<h3>{} <code>{vertical}</code></h3>{}", title(vertical), explanation(vertical));
+    format!("{head}\n<section tabindex=\"0\">{svg}</svg></section>\n")
 }
 
 /// The places of a chart that its points and labels take, each by its left end, its right end and its base line.

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use super::{escape, round_marks};
-use crate::run::{FAULTS_END, RunFrames, kind_of_act};
+use crate::figures::glossary::with_unit;
+use crate::run::{FAULTS_END, LostCallShares, RunFrames, kind_of_act};
 
 /// Height of a line of text, and of the lane for one kind of fault, in CSS pixels.
 const LINE: f64 = 14.0;
@@ -54,6 +55,7 @@ pub(super) fn chart(film: &RunFrames, zones: &[String]) -> String {
     for (index, (kind, acts)) in lanes.iter().enumerate() {
         chart.draw_lane(kind, acts, LINE * index as f64, bottom);
     }
+    let bottom = chart.draw_lost_calls(bottom);
     chart.draw_time_axis(bottom);
     format!(
         "<svg height=\"{:.0}\" role=\"img\" aria-label=\"members by time, coloured by what the others believe\">\n\
@@ -148,6 +150,25 @@ impl TimelineChart<'_> {
             let to = changes.get(index + 1).map_or(100.0, |(next, _)| *next);
             self.draw_area(class, (from, to), y, self.row.max(1.0));
         }
+    }
+
+    /// Draws bars for the lost calls from `top` on, if there are any, and returns where they end.
+    fn draw_lost_calls(&mut self, top: f64) -> f64 {
+        let Some(LostCallShares { lasts_s, shares }) = &self.film.lost_calls else { return top };
+        let most = f64::from(shares.iter().copied().fold(0.0, f32::max));
+        if most == 0.0 {
+            return top;
+        }
+        let bottom = top + ZONE_GAP + 2.0 * LINE;
+        self.draw_area("lane", (0.0, 100.0), bottom, 1.0);
+        for (part, share) in shares.iter().enumerate().filter(|(_, share)| **share > 0.0) {
+            let [from, to] = [part, part + 1].map(|at| self.x(self.first + lasts_s * at as f64 / shares.len() as f64));
+            let high = (f64::from(*share) / most * 2.0 * LINE).max(1.0);
+            self.draw_area("lost", (from, to), bottom - high, high);
+        }
+        self.draw_label("zone", "lost calls", bottom - 1.5 * LINE);
+        self.draw_label("", &format!("up to {}", with_unit("_share", most)), bottom - 0.5 * LINE);
+        bottom
     }
 
     /// Draws the faults of one kind as marks in the lane at `top`. If they are few, lines lead down to `bottom`.

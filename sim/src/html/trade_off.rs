@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 
 use super::{escape, nice_step, table};
-use crate::tune::{AdviceRow, HOURS_PER_MONTH, TuneAdvice, TunedSetting, Wish};
+use crate::tune::{AdviceRow, TuneAdvice, TunedSetting, Wish, per_period};
 
 /// The size of a plot, and the edges of the area in which its points lie.
 const SIZE: (f64, f64) = (310.0, 200.0);
@@ -28,7 +28,7 @@ pub(super) fn section(advice: &TuneAdvice) -> String {
     }
     html += "</div>\n";
     for reason in advice.reasons() {
-        let _ = writeln!(html, "<p>{}</p>", escape(&reason));
+        let _ = writeln!(html, "<p>{}</p>", escape(&reason).replace("\n ", "<br>"));
     }
     if let Some((heads, lines)) = advice.choices().split_first() {
         html += &table(heads, lines);
@@ -38,7 +38,7 @@ pub(super) fn section(advice: &TuneAdvice) -> String {
     let _ = writeln!(
         html,
         "<p class=\"key\"><small>The large point is {large}. A hollow point differs in another setting too. The shaded \
-         area is within the wish. A detection time is the limit for 99 of 100 crashes, or else the slowest crash; its \
+         area is within the goal. A detection time is the limit for 99 of 100 crashes, or else the slowest crash; its \
          bar reaches down to the mean.</small></p>"
     );
     for (name, text) in advice.forms() {
@@ -95,6 +95,8 @@ struct TradeOffPlot<'a> {
     rows: &'a [&'a AdviceRow],
     setting: TunedSetting,
     wish: Wish,
+    /// The factor from the unit of the wish to that of the vertical axis, and the name of that unit.
+    unit: (f64, String),
     /// The limit of the wish, in the unit of the vertical axis.
     limit: f64,
     /// The distance between two marks of the vertical axis, and the value at its top.
@@ -104,13 +106,14 @@ struct TradeOffPlot<'a> {
 
 impl<'a> TradeOffPlot<'a> {
     fn new(rows: &'a [&'a AdviceRow], setting: TunedSetting, wish: Wish, limit: f64) -> Self {
-        let limit = limit * unit(wish).0;
-        let values = rows.iter().map(|row| row.figures.against_wish(wish) * unit(wish).0);
+        let unit = unit(wish, limit);
+        let limit = limit * unit.0;
+        let values = rows.iter().map(|row| row.figures.against_wish(wish) * unit.0);
         let highest = values.filter(|value| value.is_finite()).fold(0.0, f64::max);
         let highest = if highest == 0.0 { 1.0 } else { highest };
         let highest = if limit <= highest * WISH_SHOWN_WITHIN { highest.max(limit) } else { highest };
         let step = nice_step(highest / 4.0);
-        Self { rows, setting, wish, limit, step, top: (highest / step).ceil() * step }
+        Self { rows, setting, wish, unit, limit, step, top: (highest / step).ceil() * step }
     }
 
     fn x(&self, row: &AdviceRow) -> f64 {
@@ -130,11 +133,11 @@ impl<'a> TradeOffPlot<'a> {
         BOTTOM - (value / self.top).min(1.0) * (BOTTOM - TOP)
     }
 
-    /// The answer is green only if it misses no wish.
+    /// The answer is green only if every wish is proven.
     fn svg(&self, advice: &TuneAdvice) -> String {
         let is_in_line =
             |row: &AdviceRow| self.setting.is_only_difference(row.settings(), advice.answer_row().settings());
-        let (name, setting, (scale, unit)) = (self.wish.name(), self.setting.name(), unit(self.wish));
+        let (name, setting, (scale, unit)) = (self.wish.name(), self.setting.name(), &self.unit);
         let wished = self.y(self.limit);
         let mut svg = format!(
             "<svg viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"{name} by {setting}\">\
@@ -162,7 +165,7 @@ impl<'a> TradeOffPlot<'a> {
                 let _ = writeln!(svg, "<path class=\"bar\" d=\"M{x:.1} {y:.1}V{mean:.1}m-3 0h6\"/>");
             }
             let class = match is_in_line(row) {
-                true if row.is_answer && advice.fits() => "chosen",
+                true if row.is_answer && advice.is_proven() => "chosen",
                 true => "dot",
                 false => "aside",
             };
@@ -190,7 +193,7 @@ impl<'a> TradeOffPlot<'a> {
 
     /// The height of a point, in the unit of the vertical axis. The table judges the row by the same value.
     fn value(&self, row: &AdviceRow) -> f64 {
-        unit(self.wish).0 * row.figures.against_wish(self.wish)
+        self.unit.0 * row.figures.against_wish(self.wish)
     }
 
     fn axes(&self) -> String {
@@ -223,11 +226,12 @@ impl<'a> TradeOffPlot<'a> {
     }
 }
 
-/// The factor from the unit of a wish to that of its plots, and the name of that unit.
-const fn unit(wish: Wish) -> (f64, &'static str) {
+/// Ejections are plotted for the period of their `limit`.
+fn unit(wish: Wish, limit: f64) -> (f64, String) {
+    let (count, period) = per_period(limit);
     match wish {
-        Wish::Detection | Wish::Partition => (1e-3, "seconds"),
-        Wish::Ejections => (1.0 / HOURS_PER_MONTH, "per hour"),
-        Wish::Traffic => (8e-3, "kbit/s"),
+        Wish::Detection | Wish::Partition => (1e-3, "seconds".to_owned()),
+        Wish::Ejections => (if limit > 0.0 { count / limit } else { 1.0 }, format!("per {period}")),
+        Wish::Traffic => (8e-3, "kbit/s".to_owned()),
     }
 }

@@ -1,5 +1,6 @@
 //! A cluster to play with: commands go in, snapshots come out. Only [`server`] has I/O and a clock.
 
+mod awareness;
 mod pauses;
 pub mod server;
 mod trial;
@@ -15,6 +16,7 @@ use tidings_core::records::{Endpoint, Instance};
 use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
 
+use self::awareness::RightBeliefs;
 use self::pauses::PauseSchedule;
 use self::trial::{Detections, TrialFigures, TrialSettings};
 pub use self::trial::{PlaySettings, PlaySettingsError};
@@ -93,7 +95,12 @@ pub struct Playground {
     history: VecDeque<PlayedCommand>,
     settings: TrialSettings,
     pauses: PauseSchedule,
+    /// The beliefs that the latest command has made wrong, and that are not right yet.
+    awaited: RightBeliefs,
     silence: Option<Silence>,
+    /// The highest loss so far, and whether a rack was cut off.
+    loss_percent_max: usize,
+    has_had_cut: bool,
     detections: Detections,
     /// The world's ejections so far, how many of them were needless, and until when a cut explains further ones.
     ejections_seen: u64,
@@ -173,6 +180,7 @@ impl Playground {
     pub fn apply(&mut self, command: PlayCommand) -> Result<(), PlayError> {
         self.validate(command)?;
         self.watch_silence(command);
+        let before = self.right_beliefs();
         match command {
             PlayCommand::PullCable(host) => self.set_unplugged(host, true),
             PlayCommand::PlugCable(host) => self.set_unplugged(host, false),
@@ -190,6 +198,9 @@ impl Playground {
             PlayCommand::Reset(members) => self.begin_again(members, self.settings.clone()),
         }
         if !matches!(command, PlayCommand::Speed(_) | PlayCommand::Reset(_)) {
+            let mut awaited = self.right_beliefs();
+            awaited.retain(|pair, right| before.get(pair) != Some(right) || self.awaited.contains_key(pair));
+            self.awaited = awaited;
             self.history.push_front(PlayedCommand { command, at_ms: self.now_ms(), known_after_ms: None });
             self.history.truncate(HISTORY_MAX);
         }
@@ -200,7 +211,7 @@ impl Playground {
     pub fn advance(&mut self, real: Duration) {
         let end = self.world.now() + real * self.speed_percent as u32 / 100;
         while self.world.now() < end {
-            self.check_views();
+            self.check_awareness();
             self.check_silence();
             let next = end.min(self.world.now() + CHECK_EVERY);
             self.pauses.run_until(&mut self.world, next);
@@ -222,7 +233,7 @@ impl Playground {
     }
 
     fn begin_again(&mut self, members: usize, settings: TrialSettings) {
-        let earlier_trials = self.trials().take(EARLIER_TRIALS_MAX).collect();
+        let earlier_trials = self.trials().filter(TrialFigures::has_results).take(EARLIER_TRIALS_MAX).collect();
         *self = Self { earlier_trials, ..Self::start_cluster(members, settings) };
     }
 
@@ -243,7 +254,10 @@ impl Playground {
             loss_percent: 0,
             speed_percent: 100,
             history: VecDeque::new(),
+            awaited: RightBeliefs::new(),
             silence: None,
+            loss_percent_max: 0,
+            has_had_cut: false,
             detections: Detections::default(),
             ejections_seen: 0,
             ejections: 0,
@@ -261,16 +275,6 @@ impl Playground {
             return;
         }
         self.ejections += new;
-    }
-
-    /// Notes how long the latest command took to become known, once it is. A silence has its own time.
-    fn check_views(&mut self) {
-        let is_open = |last: &PlayedCommand| {
-            last.known_after_ms.is_none() && self.silence.as_ref().is_none_or(|silence| silence.since_ms != last.at_ms)
-        };
-        if self.history.front().is_some_and(is_open) && self.are_views_true() {
-            self.history[0].known_after_ms = Some(self.now_ms() - self.history[0].at_ms);
-        }
     }
 
     /// Begins to measure the detection time, if the command silences a host.
@@ -291,7 +295,7 @@ impl Playground {
         }
     }
 
-    /// Notes the detection time. It does not wait for true views, which never come while pauses eject other members.
+    /// Notes the detection time, also if further commands have come since.
     fn check_silence(&mut self) {
         let Some(Silence { hosts, since_ms, is_of_rack, was_reached }) = &self.silence else { return };
         let is_unaware = |observer| {
@@ -307,9 +311,6 @@ impl Playground {
                 *(if *is_of_rack { &mut self.detections.rack_detected_ms } else { &mut self.detections.detected_ms }) =
                     took;
             }
-            if let Some(last) = self.history.front_mut().filter(|last| last.at_ms == *since_ms) {
-                last.known_after_ms = took;
-            }
             self.silence = None;
         }
     }
@@ -321,6 +322,8 @@ impl Playground {
             pauses: self.pauses.begun(),
             members: self.world.host_count(),
             ejections: self.ejections,
+            loss_percent_max: self.loss_percent_max,
+            has_had_cut: self.has_had_cut,
             detections: self.detections,
             estimated_detection_ms: estimate.detect_p50.as_millis(),
             estimated_packets_per_s: estimate.packets_per_s,
@@ -363,6 +366,7 @@ impl Playground {
     }
 
     fn set_cut(&mut self, rack: usize, is_cut: bool) {
+        self.has_had_cut |= is_cut;
         self.cut_racks.remove(&rack);
         self.cut_racks.extend(is_cut.then_some(rack));
         let groups: Vec<_> = self.cut_racks.iter().map(|rack| self.hosts_in(*rack)).collect();
@@ -371,6 +375,7 @@ impl Playground {
 
     fn set_loss(&mut self, percent: usize) {
         self.loss_percent = percent;
+        self.loss_percent_max = self.loss_percent_max.max(percent);
         self.world.set_loss(percent as f64 / 100.0);
     }
 
@@ -408,16 +413,6 @@ impl Playground {
         let services = self.view(host).map(|view| view.services()).unwrap_or_default();
         let usable = services.iter().flat_map(|service| service.all().iter().filter(|one| service.is_usable(one)));
         usable.filter_map(|instance| host_of(&instance.member)).collect()
-    }
-
-    /// Whether each running member with a cable counts exactly those members as reachable that it can reach.
-    fn are_views_true(&self) -> bool {
-        let is_online = |host: &HostIndex| self.is_online(*host);
-        let side = |host| self.cut_racks.get(&self.rack_of(host));
-        self.hosts().filter(is_online).all(|host| {
-            let believed = self.beliefs(host).into_iter().map(|state| state == Some(MemberState::Reachable));
-            believed.eq(self.hosts().map(|other| is_online(&other) && side(other) == side(host)))
-        })
     }
 
     fn view(&self, host: HostIndex) -> Option<ViewReader> {

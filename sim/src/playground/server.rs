@@ -105,8 +105,10 @@ impl PlayServer {
         let before = std::mem::replace(advanced_at, now());
         playground.advance(advanced_at.duration_since(before).min(CATCH_UP_MAX));
         change(playground)?;
-        let json = serde_json::to_string(&playground.snapshot()).expect("a snapshot has only texts, numbers and lists");
-        Ok(response(StatusCode::OK, "application/json", json))
+        let mut json = serde_json::json!(playground.snapshot());
+        // The page tells by this that the server was restarted.
+        json["process"] = std::process::id().into();
+        Ok(response(StatusCode::OK, "application/json", json.to_string()))
     }
 }
 

@@ -50,10 +50,19 @@ pub(super) struct TrialFigures {
     pub(super) pauses: u64,
     pub(super) members: usize,
     pub(super) ejections: u64,
+    pub(super) loss_percent_max: usize,
+    pub(super) has_had_cut: bool,
     #[serde(flatten)]
     pub(super) detections: Detections,
     pub(super) estimated_detection_ms: u128,
     pub(super) estimated_packets_per_s: f64,
+}
+
+impl TrialFigures {
+    pub(super) const fn has_results(&self) -> bool {
+        let Detections { detected_ms, rack_detected_ms } = self.detections;
+        self.pauses + self.ejections > 0 || detected_ms.is_some() || rack_detected_ms.is_some()
+    }
 }
 
 /// The times until all members knew of the latest pulled cable, and of the latest dead rack.

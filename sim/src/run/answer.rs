@@ -24,7 +24,7 @@ const TIMES: [(&str, &str); 5] = [
 
 /// The counts that mean harm, each with what it counts.
 const HARMS: [(&str, &str); 6] = [
-    ("ejections", "Needless ejections, of members that only paused or were hard to reach"),
+    ("ejections", "False reports, of members that only paused or were hard to reach"),
     ("members_called_down_wrongly", "Healthy members that were reported as unreachable"),
     ("drains_unconfirmed", "Confirmations of a drain that did not come in time"),
     ("imports_dropped", "Times that a running instance of another region lost its calls"),
@@ -164,7 +164,8 @@ impl<'a> Answer<'a> {
         let harms = HARMS.iter().filter(|(figure, _)| self.sum(figure) > 0.0);
         let mut lines: Vec<String> = harms.map(|(figure, what)| format!("{what}: {}.", self.sum(figure))).collect();
         let at_start = Some(self.sum("ejections_at_start")).filter(|count| *count > 0.0);
-        lines.extend(at_start.map(|count| format!("Ejections until the members had learnt their pauses: {count}.")));
+        lines
+            .extend(at_start.map(|count| format!("False reports until the members had learnt their pauses: {count}.")));
         lines.extend(self.worst("ejected_last_ms").map(|at| format!("A running member was last taken out at {at}.")));
         let unlisted_s = |run: &&RunOutcome| run.figures.get("unlisted_max_s").copied().unwrap_or_default();
         let worst = self.runs.iter().max_by(|one, other| unlisted_s(one).total_cmp(&unlisted_s(other)));

@@ -11,7 +11,7 @@ use crate::world::World;
 /// The description of the end of all faults in [`RunFrames::acts`].
 pub(crate) const FAULTS_END: &str = "all faults end";
 
-/// A report about a member gets a frame of its own, unless the last frame is younger than this.
+/// A change of a view gets a frame of its own, unless the last frame is younger than this.
 const FRAMES_APART_MIN_S: f64 = 0.02;
 
 /// The most of these frames, and the most views of one member about another that they may compare.
@@ -30,33 +30,45 @@ pub struct RunFrames {
     /// For each frame, one value per host: the percentage (0 to 100) of the other running members that count this host
     /// as present, or -1 while no process runs on it.
     pub believed: Vec<Vec<i8>>,
-    /// The faults that began, their repairs, the end of all faults, and needless ejections: time in seconds since the
+    /// The faults that began, their repairs, the end of all faults, and false reports: time in seconds since the
     /// start of the simulation, and description.
     pub acts: Vec<(f64, String)>,
+    /// Files of 0.2.0 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lost_calls: Option<LostCallShares>,
     #[serde(skip)]
     pub(crate) seen: SeenReports,
+}
+
+/// The share of the calls that were lost, in equal parts of the timeline.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct LostCallShares {
+    /// How long the timeline lasts.
+    pub lasts_s: f64,
+    /// A share from 0 to 1 for each part.
+    pub shares: Vec<f32>,
 }
 
 /// What the frames and marks cover so far.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct SeenReports {
-    reports: usize,
+    changes: u64,
     ejections: u64,
     extra_frames: usize,
 }
 
 impl RunFrames {
-    /// Call this after every event, so that the chart shows what is over between two samples.
-    pub(super) fn observe(&mut self, world: &World) {
+    /// Call this after every event, so that the chart shows what is over between two samples. `changes` grows with
+    /// each change of a view.
+    pub(super) fn observe(&mut self, world: &World, changes: u64) {
         let Some(last_s) = self.at_s.last().copied() else { return };
         let (log, now) = (world.report_log(), world.now());
         if std::mem::replace(&mut self.seen.ejections, log.ejections()) != log.ejections() {
-            self.add_act(now, "Ejection".to_owned(), EJECTION_MARKS_APART);
+            self.add_act(now, "False report".to_owned(), EJECTION_MARKS_APART);
         }
-        let reports = log.reachability_log().entries();
         let has_room = self.seen.extra_frames < EXTRA_FRAMES_MAX.min(EXTRA_PAIRS_MAX / world.host_count().pow(2));
-        if reports != self.seen.reports && has_room && seconds(now) - last_s >= FRAMES_APART_MIN_S {
-            self.seen.reports = reports;
+        if changes != self.seen.changes && has_room && seconds(now) - last_s >= FRAMES_APART_MIN_S {
+            self.seen.changes = changes;
             self.seen.extra_frames += 1;
             self.add_frame(world);
         }

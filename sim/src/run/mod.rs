@@ -23,6 +23,7 @@ mod traffic;
 pub(crate) mod trial;
 mod unlisted;
 mod views;
+mod wrong_views;
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -50,9 +51,10 @@ use learning::LearningWatch;
 use metrics::{RunMetrics, ms};
 use traffic::TrafficMeter;
 use views::ViewSampler;
+use wrong_views::WrongViewMeter;
 
-pub use frames::RunFrames;
 pub(crate) use frames::{FAULTS_END, kind_of_act};
+pub use frames::{LostCallShares, RunFrames};
 pub use summary::RunSummary;
 pub use timer::PhaseTimer;
 
@@ -136,6 +138,8 @@ struct Runner<'a> {
     sample_every: Duration,
     traffic: TrafficMeter,
     views: ViewSampler,
+    /// `None` before the timeline, and in the trials of `tune`.
+    wrong_views: Option<WrongViewMeter>,
     /// `None` outside the timeline and its healing, and in the trials of `tune`.
     calls: Option<CallMeter>,
     /// `None` until the last fault has ended.
@@ -159,6 +163,7 @@ impl<'a> Runner<'a> {
             sample_every: SAMPLE_EVERY.max(scenario.lasts.0 / SAMPLES_MAX),
             traffic: TrafficMeter::default(),
             views: ViewSampler::default(),
+            wrong_views: None,
             calls: None,
             healing: None,
             learning: LearningWatch::default(),
@@ -195,6 +200,7 @@ impl<'a> Runner<'a> {
         self.traffic = TrafficMeter::new(&self.cluster.world);
         self.learning = LearningWatch::begin(self.scenario, &self.cluster.world);
         self.calls = Some(CallMeter::begin(&mut self.cluster.world, self.cluster.end));
+        self.wrong_views = Some(WrongViewMeter::begin(&self.cluster.world, self.cluster.end));
         self.follow_agenda_until(self.cluster.end)?;
         self.traffic.record(&self.cluster.world, self.scenario.lasts.0, &mut self.metrics);
         self.metrics.record_views(&self.cluster.world, self.scenario.workload.readers, "");
@@ -285,7 +291,7 @@ impl<'a> Runner<'a> {
         }
         let departed_at = world.run_until_cond(end.since(world.now()), |world| {
             self.healing.iter_mut().for_each(|healing| healing.observe(world));
-            self.film.iter_mut().for_each(|film| film.observe(world));
+            observe_views(world, &mut self.wrong_views, &mut self.film);
             world.departures() != departures
         });
         departed_at.is_some()
@@ -294,7 +300,7 @@ impl<'a> Runner<'a> {
     fn run_until_settled(&mut self, limit: Duration) -> Option<Time> {
         let observe = |world: &World| {
             self.healing.iter_mut().for_each(|healing| healing.observe(world));
-            self.film.iter_mut().for_each(|film| film.observe(world));
+            observe_views(world, &mut self.wrong_views, &mut self.film);
         };
         self.cluster.world.watch_until_settled(limit, observe)
     }
@@ -316,6 +322,7 @@ impl<'a> Runner<'a> {
         }
         self.apply(act)?;
         if disturbs {
+            self.wrong_views.iter_mut().for_each(|meter| meter.observe_all(&self.cluster.world));
             self.update_calls(fault);
             let is_last = self.cluster.world.now() >= self.cluster.faults_until;
             self.healing = is_last.then(|| HealingWatch::begin(&self.cluster.world, self.scenario.settle.stays.0));
@@ -369,10 +376,9 @@ impl<'a> Runner<'a> {
     }
 
     fn sample(&mut self) -> Result<(), String> {
-        let until_next = self.sample_every.min(self.cluster.end.since(self.cluster.world.now()));
         self.update_calls(None);
         self.learning.observe(&self.cluster.world);
-        self.views.sample(&self.cluster.world, until_next);
+        self.wrong_views.iter_mut().for_each(|meter| meter.observe_all(&self.cluster.world));
         self.traffic.sample(&self.cluster.world, self.sample_every);
         self.take_frame();
         self.check_outages()?;
@@ -444,7 +450,10 @@ impl<'a> Runner<'a> {
     /// Returns the healing time of the last fault, after whose end the views were `whole`.
     fn record_calls(&mut self, last_fault: Time, whole: Time) -> Duration {
         let mut totals = self.calls.take().expect("the timeline has begun").finish(&mut self.cluster.world);
-        let healed = totals.heal_last_fault(last_fault, whole);
+        // A member tells its program of a crash only after it has waited for a refutation.
+        let known = self.cluster.world.report_log().losses().iter().filter_map(|crash| crash.last);
+        let healed = totals.heal_last_fault(last_fault, known.fold(whole, Time::max));
+        self.film.iter_mut().for_each(|film| film.lost_calls = Some(totals.lost_by_time()));
         totals.record(&mut self.metrics);
         healed
     }
@@ -460,7 +469,8 @@ impl<'a> Runner<'a> {
         metrics.record_last_ejection(world, self.cluster.begin);
         metrics.record_reachability(world, &self.cluster.cuts.deaf(world), self.cluster.end);
         metrics.record_views(world, self.scenario.workload.readers, "_after");
-        self.views.record(world, metrics);
+        self.views.record(metrics);
+        self.wrong_views.iter_mut().for_each(|meter| meter.record(world, metrics));
         self.cluster.cuts.record(world, metrics);
         self.cluster.programs.record(metrics);
     }
@@ -553,6 +563,12 @@ impl<'a> Runner<'a> {
             }
         }
     }
+}
+
+fn observe_views(world: &World, meter: &mut Option<WrongViewMeter>, film: &mut Option<RunFrames>) {
+    let Some(meter) = meter else { return };
+    meter.observe(world);
+    film.iter_mut().for_each(|film| film.observe(world, meter.changes()));
 }
 
 fn missed_limit(expect: &Expect, bound: &str, limit: f64, value: f64) -> String {

@@ -213,6 +213,47 @@ pub(crate) fn forced_losses(
     with_joined_cluster(scenario, seed, |runner| Ok(runner.measure_forced(count, apart, lose)?.ejections))
 }
 
+/// Like [`forced_losses`], and each time the member has a pause of `step`. Some of the losses come just before the
+/// pause, and the others hit the first packets that its host sends during and after it.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn pauses_with_losses(
+    scenario: &Scenario,
+    seed: u64,
+    step: &Step,
+    losses: u32,
+    count: u64,
+    apart: Duration,
+) -> Result<u64, String> {
+    let timeout = scenario.tuning.tuning().detector.probe_timeout;
+    let pause = |runner: &mut Runner<'_>, _| {
+        let fault = runner.cluster.fault_of(step)?.expect("a pause is a fault");
+        let host = fault.hosts().and_then(<[_]>::first).copied().ok_or("no member can pause")?;
+        let world = &mut runner.cluster.world;
+        let (before, gap) = (world.rng().random_range(0..=losses), world.rng().random_range(Duration::ZERO..=timeout));
+        world.lose_next_packets(host, before);
+        world.run_until_cond(DETECTION_MAX, |world| !world.has_forced_losses_left());
+        world.run_for(gap);
+        world.lose_next_sent_packets(host, losses - before);
+        runner.cluster.end = runner.cluster.end.max(runner.cluster.world.now() + DETECTION_MAX + apart);
+        runner.cluster.begin_fault(&fault, step)
+    };
+    with_joined_cluster(scenario, seed, |runner| Ok(runner.measure_forced(count, apart, pause)?.ejections))
+}
+
+/// Stops the processes of `count` members for ever, one after the other, while their hosts go on. Returns the mean time
+/// until all members knew, or `None` if some never did.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn hangs(scenario: &Scenario, seed: u64, count: u32) -> Result<Option<Duration>, String> {
+    with_joined_cluster(scenario, seed, |runner| {
+        runner.mature(FIRST_CRASH_AFTER)?;
+        Ok((0..count).map(|_| runner.hang_one()).sum::<Option<Duration>>().map(|sum| sum / count))
+    })
+}
+
 /// Splits the cluster into random halves, at a random moment `within` this time. Returns how soon all members had
 /// stopped calling the other half, or `None` if some never did.
 ///
@@ -372,12 +413,34 @@ impl Runner<'_> {
         while self.advance(until).is_err() {}
     }
 
+    fn hang_one(&mut self) -> Option<Duration> {
+        let interval = self.scenario.tuning.tuning().detector.probe_interval;
+        let wait = CRASHES_APART_MIN + self.cluster.world.rng().random_range(Duration::ZERO..=interval);
+        self.advance_past_errors(self.cluster.world.now() + wait);
+        let host = self.random_active_host()?;
+        let began = self.cluster.world.now();
+        self.cluster.world.pause_process(host);
+        let is_known = |world: &World| world.report_log().reporters_of(host) + 1 >= world.running().count();
+        while !is_known(&self.cluster.world) {
+            if self.cluster.world.now().since(began) >= DETECTION_MAX {
+                return None;
+            }
+            self.advance_past_errors(self.cluster.world.now() + PARTITION_STEP);
+        }
+        self.cluster.world.crash(host);
+        Some(self.cluster.world.now().since(began))
+    }
+
+    fn random_active_host(&mut self) -> Option<HostIndex> {
+        let truth = self.cluster.world.ground_truth();
+        let hosts: Vec<_> = truth.running().map(|(host, _)| host).filter(|host| truth.runs_normally(*host)).collect();
+        hosts.choose(self.cluster.world.rng()).copied()
+    }
+
     /// Lets a random host fall silent, and runs until all members know of it. `None` if all members pause.
     fn crash_one(&mut self) -> Result<Option<ProcessCrash>, String> {
+        let Some(host) = self.random_active_host() else { return Ok(None) };
         let world = &mut self.cluster.world;
-        let truth = world.ground_truth();
-        let hosts: Vec<_> = truth.running().map(|(host, _)| host).filter(|host| truth.runs_normally(*host)).collect();
-        let Some(&host) = hosts.choose(world.rng()) else { return Ok(None) };
         let index = world.report_log().losses().len();
         let deadline = world.now() + DETECTION_MAX;
         WorldFault::Crash(vec![host]).inject(world).map_err(|error| error.to_string())?;

@@ -1,6 +1,5 @@
 //! Compares the views of all members with the members that really run, again and again during a run.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tidings_core::time::Time;
@@ -10,21 +9,14 @@ use super::retries::FutileExchanges;
 use super::unlisted::UnlistedMembers;
 use crate::run::dead_members::DeadMembers;
 use crate::run::missing_members::Outages;
-use crate::world::check;
-use crate::world::{ClusterHosts, HostIndex, World};
+use crate::world::{World, check};
 
 /// Only its owner can correct a forged record. The owner has this time for it after the end of a cut.
 const FORGERY_CORRECTED_WITHIN: Duration = Duration::from_secs(60);
 
-/// How long views were wrong, and how long healthy members were missing from them.
+/// How long healthy members were missing from views.
 #[derive(Default)]
 pub(super) struct ViewSampler {
-    /// Sum over all members of the seconds with a wrong view.
-    wrong_view_node_s: f64,
-    /// Sum over all members of the seconds for which they ran.
-    node_s: f64,
-    /// Sum over all members of the seconds in which they suspected a partition.
-    partition_node_s: f64,
     outages: Outages,
     dead: DeadMembers,
     retries: FutileExchanges,
@@ -36,14 +28,6 @@ pub(super) struct ViewSampler {
 }
 
 impl ViewSampler {
-    /// Counts the wrong views, and the members that suspect a partition. The sample stands for the time `every`.
-    pub(super) fn sample(&mut self, world: &World, every: Duration) {
-        self.node_s += world.running().count() as f64 * every.as_secs_f64();
-        self.wrong_view_node_s += wrong_views(world) as f64 * every.as_secs_f64();
-        let suspecting = world.running().filter_map(|(_, node)| node.as_tidings()?.partition_since());
-        self.partition_node_s += suspecting.count() as f64 * every.as_secs_f64();
-    }
-
     /// Notes the members that are in no other view.
     pub(super) fn look_for_unlisted(&mut self, world: &World) {
         self.unlisted.look(world);
@@ -90,28 +74,8 @@ impl ViewSampler {
         check::watermarks_are_true(world)
     }
 
-    pub(super) fn record(&self, world: &World, metrics: &mut RunMetrics) {
+    pub(super) fn record(&self, metrics: &mut RunMetrics) {
         metrics.record_watched("well_out_max_s", self.outages.measured().map(|span| span.as_secs_f64()));
         self.unlisted.record(metrics);
-        let hours = self.node_s / 3_600.0;
-        metrics.record_watched("wrong_view_node_s", (hours > 0.0).then_some(self.wrong_view_node_s));
-        metrics.record_watched("partition_node_s", (hours > 0.0).then_some(self.partition_node_s));
-        metrics.record_rate("false_downs_per_node_hour", world.report_log().downs().wrong, hours);
     }
-}
-
-/// The number of views that differ from the running members on their side of the network.
-fn wrong_views(world: &World) -> usize {
-    if world.ground_truth().has_cut() {
-        return world.ground_truth().sides().iter().map(|side| wrong_views_on(side, world)).sum();
-    }
-    let members: Vec<u64> = world.clusters().map(ClusterHosts::true_members).collect();
-    world.running().filter(|(host, node)| node.digest().reachable != members[world.layout().of(*host)]).count()
-}
-
-fn wrong_views_on(side: &[HostIndex], world: &World) -> usize {
-    let nodes = || side.iter().filter_map(|host| world.node(*host));
-    let members: BTreeSet<_> = nodes().map(|node| (node.peer().id, node.peer().generation)).collect();
-    let views = nodes().map(|node| node.live_members().into_iter().map(|peer| (peer.id, peer.generation)));
-    views.map(BTreeSet::from_iter).filter(|view| *view != members).count()
 }

@@ -112,8 +112,9 @@ impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nanos = self.0.as_nanos();
         for (unit, size) in [("h", 3_600_000_000_000), ("m", 60_000_000_000), ("s", 1_000_000_000), ("ms", 1_000_000)] {
-            // Use this unit only if two decimal places show the exact value.
-            if nanos >= size && nanos.is_multiple_of(size / 100) {
+            // Use this unit only if two decimal places show the exact value. Minutes and hours are not decimal.
+            let step = if matches!(unit, "h" | "m") { size } else { size / 100 };
+            if nanos >= size && nanos.is_multiple_of(step) {
                 return write!(f, "{}{unit}", nanos as f64 / size as f64);
             }
         }

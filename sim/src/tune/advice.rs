@@ -1,6 +1,7 @@
 //! The answer of `tune`, as it is written to a file.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidings_core::node::Tuning;
@@ -8,9 +9,9 @@ use tidings_core::settings::SETTINGS;
 
 use super::calls::CallModel;
 use super::figures::{TimingFigures, WishVerdict};
+use super::price::assumptions;
 use super::search::TuneQuestion;
 use super::settings::{PauseSettings, TunedSettings};
-use super::small_cluster::smaller;
 use super::timing::ProbeTiming;
 use super::wishes::{Wish, WishLimits};
 use crate::run::trial::ClusterStart;
@@ -32,6 +33,9 @@ pub struct TuneAdvice {
     /// What happens in a new cluster with the answer, if its members have pauses to learn.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     start: Option<ClusterStart>,
+    /// The same with the settings in use, if they are not the answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) start_in_use: Option<ClusterStart>,
     /// The settings of the answer, each with its name: the interval, the timeout, and others that are not the default.
     pub(crate) answer: Vec<(String, String)>,
     pub(crate) wishes: WishLimits,
@@ -115,7 +119,7 @@ impl AdviceRow {
 
 impl TuneAdvice {
     /// The version of the format. Files of the releases 0.1.0 and 0.1.1 have none.
-    const FORMAT: u32 = 3;
+    const FORMAT: u32 = 4;
 
     /// In this format, the budget was one for UDP payload, and every pause counted as a member's first.
     const FORMAT_UNTIL_0_1_6: u32 = 2;
@@ -129,7 +133,7 @@ impl TuneAdvice {
     ) -> Self {
         let scenario = answer.scenario(&question.scenario);
         let mut notes = Vec::from_iter(far_regions(&question.scenario.network()));
-        notes.extend(about_smaller_cluster(question));
+        notes.push(assumptions(&question.scenario));
         if question.scenario.tuning.has_detect_within() {
             notes.push(
                 "These settings replace detect_within. Remove it if you use them, or a member may refuse to start."
@@ -148,6 +152,7 @@ impl TuneAdvice {
             verdict,
             verdicts: BTreeMap::new(),
             start: None,
+            start_in_use: None,
             answer: named.map(|setting| (setting.name.to_owned(), setting.value(&tuning).to_string())).collect(),
             wishes: question.limits(),
             call_model: question.call_model(),
@@ -168,7 +173,12 @@ impl TuneAdvice {
     }
 
     /// Adds what the settings of the answer do not cause: the ejections of a new cluster, and the instances' traffic.
-    pub(super) fn with_causes(mut self, start: Option<ClusterStart>, of_instances: f64) -> Self {
+    pub(super) fn with_causes(
+        mut self,
+        start: Option<ClusterStart>,
+        start_in_use: Option<ClusterStart>,
+        of_instances: f64,
+    ) -> Self {
         let all = self.answer_row().figures.seen(Wish::Traffic);
         let traffic = (of_instances > all / 2.0).then(|| {
             format!(
@@ -179,7 +189,7 @@ impl TuneAdvice {
             )
         });
         self.notes.splice(0..0, traffic.into_iter().chain(start.and_then(about_start)));
-        Self { start, ..self }
+        Self { start, start_in_use, ..self }
     }
 
     pub(super) fn with_limit(self, limit: Option<SearchLimit>) -> Self {
@@ -189,7 +199,7 @@ impl TuneAdvice {
     /// Reads the JSON of `tune --out`. `Ok(None)` if it is another kind of result.
     pub(crate) fn from_json(json: &serde_json::Value) -> Result<Option<Self>, String> {
         let Some(format) = json.get("verdict").and(json.get("format")) else { return Ok(None) };
-        if *format != Self::FORMAT && *format != Self::FORMAT_UNTIL_0_1_6 {
+        if !(Self::FORMAT_UNTIL_0_1_6..=Self::FORMAT).any(|known| *format == known) {
             return Err(format!("the file has format {format}, and this build reads {}; upgrade it", Self::FORMAT));
         }
         let mut advice = Self::deserialize(json).map_err(|error| error.to_string())?;
@@ -224,18 +234,15 @@ impl TuneAdvice {
         self.fits() || !self.answer_row().is_in_use
     }
 
+    /// Whether the runs prove that the answer meets every wish.
+    pub(crate) fn is_proven(&self) -> bool {
+        self.fits() && self.verdicts.values().all(|verdict| *verdict == WishVerdict::Met)
+    }
+
     /// The measurements of the answer.
     pub(crate) fn answer_row(&self) -> &AdviceRow {
         self.candidates.iter().find(|row| row.is_answer).expect("the answer was measured, and a file is checked")
     }
-}
-
-fn about_smaller_cluster(question: &TuneQuestion) -> Option<String> {
-    let (small, all) = (smaller(&question.scenario)?.topology.nodes, question.scenario.topology.nodes);
-    Some(format!(
-        "Ejections were counted among {small} members, and scaled to {all}. Rows that the search only tried had their \
-         crashes and their traffic among {small} too."
-    ))
 }
 
 fn about_start(ClusterStart { ejections, lasts, is_over }: ClusterStart) -> Option<String> {
@@ -243,16 +250,20 @@ fn about_start(ClusterStart { ejections, lasts, is_over }: ClusterStart) -> Opti
         if is_over { "until its members had learnt their pauses" } else { "and its members were still learning" };
     (ejections > 0).then(|| {
         format!(
-            "Ejections in the first {} s of a new cluster, {until}: {ejections}. The rate is for later times. A \
+            "False reports in the first {} s of a new cluster, {until}: {ejections}. The rate is for later times. A \
              machine_pause as long as the pauses avoids them.",
             lasts.0.as_secs()
         )
     })
 }
 
+pub(super) fn longest_round_trip(network: &Network) -> Duration {
+    network.rtt.iter().flatten().max().map_or_else(|| network.round_trip().smoothed, |rtt| rtt.0)
+}
+
 /// Advises against one cluster if its members are far apart. No settings make up for that.
 fn far_regions(network: &Network) -> Option<String> {
-    let longest = network.rtt.iter().flatten().max().map_or_else(|| network.round_trip().smoothed, |rtt| rtt.0);
+    let longest = longest_round_trip(network);
     (longest > REGION_RTT_MAX.0).then(|| {
         format!(
             "Round trips take up to {} ms. If they cross regions, do not run one cluster: it notices crashes late, and \

@@ -48,7 +48,7 @@ impl CallModel {
         format!(
             "failed calls: a model. Each member gets {CALLS_PER_S} calls a second that only it can answer.\n  \
              They fail until its crash is known (--crashes: {crashes}), \
-             and for {EJECTION_LASTS_S} s at an ejection.\n  \
+             and for {EJECTION_LASTS_S} s at a false report.\n  \
              Calls during a pause fare the same with all settings, and are left out."
         )
     }

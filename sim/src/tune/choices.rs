@@ -33,12 +33,12 @@ impl TuneAdvice {
         let mut lines = Vec::new();
         if !confirmed.is_empty() {
             let names: Vec<_> = self.nearest.iter().map(|nearest| nearest.given_up.name()).collect();
-            lines.push(format!("Each confirmed choice below misses only one wish: {}.", names.join(", or ")));
+            lines.push(format!("Each confirmed choice below misses only one goal: {}.", names.join(", or ")));
         }
         if !relaxed.is_empty() && !self.is_offered() {
             let pick =
                 if self.is_ranked { "None is offered for this --rank. Change it" } else { "Pick one with --rank" };
-            lines.push(format!("{pick}, or relax a wish: {}.", relaxed.join(", or ")));
+            lines.push(format!("{pick}, or relax a goal: {}.", relaxed.join(", or ")));
         }
         if !open.is_empty() {
             lines.push("A choice that is not confirmed may owe its figures to luck.".to_owned());

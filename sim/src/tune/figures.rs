@@ -55,6 +55,15 @@ pub(crate) struct TimingFigures {
     pub(super) forced_pauses: Vec<ForcedPauseFigures>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) forced_losses: Option<ForcedLossFigures>,
+    /// The same for each kind of the pauses that are too frequent for `forced_pauses`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) frequent_pauses: Vec<ForcedLossFigures>,
+    /// The `--seeds` with which plain runs would prove the goal for false reports, if they had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) seeds_to_prove: Option<f64>,
+    /// The mean time until all members knew of a hung process. It is measured for the price of an answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) hang_mean_ms: Option<f64>,
     /// UDP payload: the mean over all members, in the run in which it was highest.
     pub(crate) bytes_per_s: f64,
     /// The same in whole packets, with headers and encryption. Files until 0.1.5 lack it.
@@ -126,7 +135,8 @@ impl TimingFigures {
     }
 
     pub(super) fn limit_by_forced_losses(&self) -> Option<f64> {
-        self.forced_losses.filter(|_| self.ejections == 0)?.ejections_below()
+        let alone = self.forced_losses.filter(|_| self.ejections == 0)?;
+        self.frequent_pauses.iter().chain([&alone]).map(ForcedLossFigures::ejections_below).sum()
     }
 
     /// The sum of the upper limits of all causes of ejections.
@@ -192,13 +202,16 @@ impl TimingFigures {
         self.partitions_ms.extend(&other.partitions_ms);
         self.ejections += other.ejections;
         self.hours += other.hours;
-        self.forced_losses = self.forced_losses.or(other.forced_losses);
+        if self.forced_losses.is_none() {
+            (self.forced_losses, self.frequent_pauses) = (other.forced_losses, other.frequent_pauses.clone());
+        }
         for (index, theirs) in other.forced_pauses.iter().enumerate() {
             match self.forced_pauses.get_mut(index) {
                 Some(ours) => {
                     ours.simulated += theirs.simulated;
                     ours.ejections += theirs.ejections;
                     ours.members = ours.members.max(theirs.members);
+                    ours.with_losses = ours.with_losses.or(theirs.with_losses);
                 }
                 None => self.forced_pauses.push(*theirs),
             }
@@ -243,7 +256,8 @@ mod tests {
         let required = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 5.0, bytes_per_s: 1e3 };
         let verdict = |months: f64, simulated, ejections| {
             let lasts = crate::scenario::units::Span::from_secs(2);
-            let pauses = ForcedPauseFigures { lasts, per_month: 1e3, simulated, ejections, members: Some(1) };
+            let (members, with_losses) = (Some(1), None);
+            let pauses = ForcedPauseFigures { lasts, per_month: 1e3, simulated, ejections, members, with_losses };
             let hours = months * HOURS_PER_MONTH;
             let figures = TimingFigures { hours, forced_pauses: vec![pauses], ..TimingFigures::default() };
             figures.verdict(Wish::Ejections, &WishLimits { required, partition_p95_ms: None })

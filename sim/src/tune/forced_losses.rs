@@ -1,8 +1,9 @@
-//! An upper limit for the ejections of members that do not pause. Plain runs would take months to show one a month.
+//! An upper limit for the false reports that only lost packets can cause. Plain runs would take months to show one a
+//! month.
 //!
-//! Such a member is ejected only after several packets from and to it were lost or late in a row. So these runs force
-//! the first of those losses again and again. If no member is ejected, the limit for one trial is multiplied by how
-//! often the user's cluster has that many losses in a row.
+//! A member that does not pause, or whose pause is waited out, is reported only after several packets from and to it
+//! were lost or late in a row. So these runs force the first of those losses again and again, alone or around a pause.
+//! If no member is reported, the limit for one trial is multiplied by how often the user's cluster has that case.
 
 use std::time::Duration;
 
@@ -11,14 +12,20 @@ use rand::{RngExt as _, SeedableRng as _};
 use serde::{Deserialize, Serialize};
 use tidings_core::time::Time;
 
-use super::forced_pauses::MEMBER_CALM_FOR;
+use super::forced_pauses::{MEMBER_CALM_FOR, pauses_per_month};
 use super::wishes::HOURS_PER_MONTH;
+use super::world::paused_at_random;
 use crate::figures::statistics::count_below;
 use crate::run::trial;
 use crate::scenario::Scenario;
+use crate::scenario::timeline::Step;
+use crate::scenario::units::Span;
 use crate::world::link::NetworkLinks;
 
 const TRIALS: u64 = 300;
+
+/// The fewest losses that are forced. One of them may be wasted on a packet that decides nothing.
+const LOSSES_MIN: u32 = 2;
 
 /// The most losses that are forced. The default settings would report a member after some more.
 const LOSSES_MAX: u32 = 12;
@@ -47,6 +54,9 @@ const APART_MIN: Duration = Duration::from_secs(2);
 pub(super) struct ForcedLossFigures {
     /// How many packets in a row were lost in each trial.
     pub(super) losses: u32,
+    /// The length of the pause that they came with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) pause: Option<Span>,
     /// How often the user's whole cluster has that many, at most.
     pub(super) per_month: f64,
     pub(super) simulated: u64,
@@ -60,31 +70,64 @@ impl ForcedLossFigures {
     }
 }
 
-/// Forces as few losses as the `wish` needs, in a steady scenario without pauses. The user's cluster sends
-/// `packets_per_s`. `None` if losses are not independent or not alike for all members, or if they are too frequent.
+/// What the losses come with.
+#[derive(Clone, Copy)]
+pub(super) enum LossOccasion<'a> {
+    /// Any packet. The user's cluster sends this many in a second.
+    Packet(f64),
+    /// A pause of this step, in a scenario with this share of the user's members.
+    Pause(&'a Step, f64),
+}
+
+impl LossOccasion<'_> {
+    /// A pause that is not waited out needs no loss to cause a false report.
+    fn needs_losses(self, scenario: &Scenario) -> bool {
+        let Self::Pause(step, _) = self else { return true };
+        let settings = scenario.tuning.tuning().detector;
+        let of_process = if step.stop.is_some() { settings.process_pause } else { Duration::ZERO };
+        let is_waited_out = step.lasts.is_some_and(|lasts| lasts.0 <= settings.machine_pause.max(of_process));
+        is_waited_out && step.paused().is_some() && paused_at_random(step) == Some(1)
+    }
+
+    /// The figures if no trial has a false report.
+    fn without_ejections(self, failing: f64, losses: u32) -> ForcedLossFigures {
+        let (occasions, pause) = match self {
+            Self::Packet(per_s) => (per_s * 3_600.0 * HOURS_PER_MONTH, None),
+            // Each number of the losses can come before the pause.
+            Self::Pause(step, share) => (pauses_per_month(step, share) * f64::from(losses + 1), step.lasts),
+        };
+        let per_month = occasions * TRIALS_PER_HIT * failing.powi(losses as i32);
+        ForcedLossFigures { losses, pause, per_month, simulated: TRIALS, ejections: 0 }
+    }
+
+    fn run(self, scenario: &Scenario, planned: ForcedLossFigures, seed: u64) -> Result<ForcedLossFigures, String> {
+        let settings = scenario.tuning.tuning().detector;
+        let waited = settings.machine_pause.max(planned.pause.map_or_default(|pause| pause.0));
+        let calm = APART_MIN.max(settings.probe_interval * 2) + waited;
+        let apart = calm.max(MEMBER_CALM_FOR / scenario.topology.nodes as u32);
+        let ForcedLossFigures { losses, simulated, .. } = planned;
+        let ejections = match self {
+            Self::Packet(_) => trial::forced_losses(scenario, seed, losses, simulated, apart)?,
+            Self::Pause(step, _) => trial::pauses_with_losses(scenario, seed, step, losses, simulated, apart)?,
+        };
+        Ok(ForcedLossFigures { ejections, ..planned })
+    }
+}
+
+/// Forces as few losses as the `wish` needs, in a steady scenario without pauses. `None` if losses are not independent
+/// or not alike for all members, if they are too frequent, or if a false report does not need them.
 pub(super) fn measure(
     scenario: &Scenario,
-    packets_per_s: f64,
+    occasion: LossOccasion<'_>,
     wish: f64,
     seed: u64,
 ) -> Result<Option<ForcedLossFigures>, String> {
-    let Some(failing) = failing_share(scenario, seed) else { return Ok(None) };
-    let mut all = (1..=LOSSES_MAX).map(|losses| without_ejections(packets_per_s, failing, losses));
+    let Some(failing) = failing_share(scenario, seed).filter(|_| occasion.needs_losses(scenario)) else {
+        return Ok(None);
+    };
+    let mut all = (LOSSES_MIN..=LOSSES_MAX).map(|losses| occasion.without_ejections(failing, losses));
     let planned = all.find(|figures| figures.ejections_below() <= Some(wish.max(WISH_MIN) * SHARE_OF_WISH));
-    planned.map(|planned| run(scenario, planned, seed)).transpose()
-}
-
-fn without_ejections(packets_per_s: f64, failing: f64, losses: u32) -> ForcedLossFigures {
-    let packets_per_month = packets_per_s * 3_600.0 * HOURS_PER_MONTH;
-    let per_month = packets_per_month * TRIALS_PER_HIT * failing.powi(losses as i32);
-    ForcedLossFigures { losses, per_month, simulated: TRIALS, ejections: 0 }
-}
-
-fn run(scenario: &Scenario, planned: ForcedLossFigures, seed: u64) -> Result<ForcedLossFigures, String> {
-    let heartbeats = scenario.tuning.tuning().detector.probe_interval * 2;
-    let apart = APART_MIN.max(heartbeats).max(MEMBER_CALM_FOR / scenario.topology.nodes as u32);
-    let ejections = trial::forced_losses(scenario, seed, planned.losses, planned.simulated, apart)?;
-    Ok(ForcedLossFigures { ejections, ..planned })
+    planned.map(|planned| occasion.run(scenario, planned, seed)).transpose()
 }
 
 /// An upper limit for the share of probes whose answer is lost or late.
@@ -129,10 +172,11 @@ mod tests {
     #[test]
     fn the_default_settings_eject_less_than_once_a_month_unless_losses_come_in_bursts() {
         let mut lossy = scenario(10, "1%", "");
-        let figures = measure(&lossy, 30.0, 1.0, 1).expect("it runs").expect("the losses are independent");
+        let figures =
+            measure(&lossy, LossOccasion::Packet(30.0), 1.0, 1).expect("it runs").expect("the losses are independent");
         assert!(figures.ejections_below().is_some_and(|limit| limit <= 0.1), "{figures:?}");
         lossy.topology.network = crate::world::link::Preset::Mobile;
-        assert!(measure(&lossy, 30.0, 1.0, 1).expect("it runs").is_none());
+        assert!(measure(&lossy, LossOccasion::Packet(30.0), 1.0, 1).expect("it runs").is_none());
     }
 
     /// Prints each rate by brute force beside the lowest limit that any number of forced losses gives.
@@ -152,15 +196,56 @@ mod tests {
             let at_least = count_above(ejections) / (2 * RUNS) as f64 * HOURS_PER_MONTH;
             let failing = failing_share(&scenario, 1).expect("the losses are independent");
             let limit = |losses| {
-                let planned = without_ejections(lives[0].traffic.packets_per_s * nodes as f64, failing, losses);
-                run(&scenario, planned, 1).expect("it runs").ejections_below()
+                let occasion = LossOccasion::Packet(lives[0].traffic.packets_per_s * nodes as f64);
+                occasion
+                    .run(&scenario, occasion.without_ejections(failing, losses), 1)
+                    .expect("it runs")
+                    .ejections_below()
             };
-            let lowest = (1..=LOSSES_MAX).into_par_iter().filter_map(limit).reduce(|| f64::INFINITY, f64::min);
+            let lowest = (LOSSES_MIN..=LOSSES_MAX).into_par_iter().filter_map(limit).reduce(|| f64::INFINITY, f64::min);
             println!("{nodes} members, {loss}, without {without:?}: over {at_least:.0}/month; limit {lowest:.3}");
             too_low += usize::from(lowest < at_least);
             ejecting += usize::from(ejections > 0);
         }
         assert_eq!(too_low, 0);
         assert!(ejecting >= 4, "the detector is too strong to show anything");
+    }
+
+    /// The same for pauses that are waited out, with a small margin or none.
+    #[test]
+    #[ignore = "takes minutes; `.ci/full tune-holds` runs it"]
+    fn no_limit_for_pauses_is_below_the_rate_of_a_weakened_detector() {
+        let weakest = [MeasuredLoss, SecondSuspicion, RefutationWait, Helpers, Retries];
+        let waits = [
+            ("freeze", "machine_pause = '1200ms'"),
+            ("freeze", "machine_pause = '1500ms'"),
+            ("stop", "process_pause = '1200ms'"),
+            ("stop", "process_pause = '2200ms'"),
+        ];
+        let cases = ["1%", "3%", "10%"].into_iter().flat_map(|loss| waits.map(|wait| (loss, wait)));
+        let cases: Vec<_> = cases.flat_map(|case| [0, 3, 5].map(|count| (case, &weakest[..count]))).collect();
+        let check = |&((loss, (kind, tuning)), without): &((&str, (&str, &str)), &[_])| {
+            let mut calm = scenario(8, loss, tuning);
+            without.iter().for_each(|mechanism| calm.tuning.leave_out(*mechanism));
+            let pauses = format!("lasts = '1m'\ntimeline = [{{ every = '5s', lasts = '1200ms', {kind} = 'any 1' }}]");
+            let step = Scenario::parse(&format!("topology.nodes = 8\n{pauses}"), "pauses").expect("valid").timeline;
+            let mut pausing = Scenario { lasts: Span::from_secs(6 * 3_600), ..calm.clone() };
+            pausing.timeline.extend(step.clone());
+            let life = trial::life(&pausing, 1, pausing.lasts.0).expect("it runs");
+            let at_least = count_above(life.ejections) / 6.0 * HOURS_PER_MONTH;
+            let failing = failing_share(&calm, 1).expect("the losses are independent");
+            let lowest = |occasion: LossOccasion<'_>| {
+                let run = |losses| occasion.run(&calm, occasion.without_ejections(failing, losses), 1);
+                let limits = (LOSSES_MIN..=LOSSES_MAX).filter_map(|losses| run(losses).unwrap().ejections_below());
+                limits.fold(f64::INFINITY, f64::min)
+            };
+            let packets = LossOccasion::Packet(life.traffic.packets_per_s * 8.0);
+            let limit = lowest(LossOccasion::Pause(step[0].get_ref(), 1.0)) + lowest(packets);
+            println!("{loss}, {kind}, {tuning}, without {without:?}: over {at_least:.0}/month; limit {limit:.3}");
+            (limit < at_least, life.ejections > 0)
+        };
+        let (too_low, ejecting): (Vec<_>, Vec<_>) = cases.par_iter().map(check).unzip();
+        assert!(!too_low.contains(&true));
+        assert!(ejecting.into_iter().filter(|it| *it).count() >= 4, "the detector is too strong to show anything");
     }
 }

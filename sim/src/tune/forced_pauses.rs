@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::forced_losses::ForcedLossFigures;
 use super::wishes::HOURS_PER_MONTH;
 use super::world::{is_steady, is_steady_step};
 use crate::figures::statistics::{count_above, count_below};
@@ -27,7 +28,7 @@ const PAUSES_PER_RUN_MIN: u64 = 2;
 pub(super) struct ForcedPauses {
     /// The scenario without any pauses.
     scenario: Scenario,
-    step: Step,
+    pub(super) step: Step,
     /// The least time from one pause to the next.
     apart: Duration,
     /// The figures of no runs.
@@ -44,6 +45,8 @@ pub(super) struct ForcedPauseFigures {
     pub(super) ejections: u64,
     /// The most members that stood still in one, if that is known.
     pub(super) members: Option<usize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) with_losses: Option<ForcedLossFigures>,
 }
 
 impl ForcedPauseFigures {
@@ -56,7 +59,12 @@ impl ForcedPauseFigures {
         let at_once = self.members.unwrap_or(1).max(1) as u64;
         let each = count_below(self.ejections.div_ceil(at_once)) * at_once as f64 / self.simulated as f64;
         let each = self.members.map_or(each, |members| each.min(members as f64));
-        self.ejections_per_month().max(each * self.per_month)
+        let counted = self.ejections_per_month().max(each * self.per_month);
+        self.limit_by_losses().map_or(counted, |limit| limit.min(counted))
+    }
+
+    pub(super) fn limit_by_losses(&self) -> Option<f64> {
+        self.with_losses.filter(|_| self.ejections == 0)?.ejections_below()
     }
 
     pub(super) fn ejections_above(&self) -> f64 {
@@ -68,10 +76,7 @@ impl ForcedPauseFigures {
 /// that come in each run. The scenario has `share_of_members` of the user's members.
 pub(super) fn take_forced(scenario: &mut Scenario, share_of_members: f64) -> Vec<ForcedPauses> {
     let rarer_than = if is_steady(scenario) { Span::default() } else { scenario.lasts };
-    let mut without_pauses = scenario.clone();
-    without_pauses.workload = Workload { instances: 0, ..Workload::default() };
-    without_pauses.messaging = None;
-    without_pauses.timeline.retain(|step| step.get_ref().every.is_none() && is_steady_step(step.get_ref()));
+    let without_pauses = without_pauses(scenario);
     let mut all = Vec::new();
     scenario.timeline.retain(|step| {
         let rare = Some(step.get_ref()).filter(|step| is_steady_step(step) && step.every > Some(rarer_than));
@@ -83,6 +88,19 @@ pub(super) fn take_forced(scenario: &mut Scenario, share_of_members: f64) -> Vec
     all
 }
 
+/// An idle cluster with only the lasting loss and delay of `scenario`.
+pub(super) fn without_pauses(scenario: &Scenario) -> Scenario {
+    let workload = Workload { instances: 0, ..Workload::default() };
+    let mut calm = Scenario { workload, messaging: None, ..scenario.clone() };
+    calm.timeline.retain(|step| step.get_ref().every.is_none() && is_steady_step(step.get_ref()));
+    calm
+}
+
+/// How often the user's cluster has a step of a scenario that has `share_of_members` of its members.
+pub(super) fn pauses_per_month(step: &Step, share_of_members: f64) -> f64 {
+    step.every.map_or(0.0, |every| HOURS_PER_MONTH * 3_600.0 / every.0.as_secs_f64() / share_of_members)
+}
+
 impl ForcedPauses {
     fn new(without_pauses: &Scenario, step: &Step, share_of_members: f64) -> Option<Self> {
         let (every, lasts) = step.every.zip(step.lasts)?;
@@ -90,10 +108,11 @@ impl ForcedPauses {
         let apart = (lasts.0 + CALM_BETWEEN).max(MEMBER_CALM_FOR / members);
         let figures = ForcedPauseFigures {
             lasts,
-            per_month: HOURS_PER_MONTH * 3_600.0 / every.0.as_secs_f64() / share_of_members,
+            per_month: pauses_per_month(step, share_of_members),
             simulated: 0,
             ejections: 0,
             members: None,
+            with_losses: None,
         };
         (every.0 > apart).then(|| Self { scenario: without_pauses.clone(), step: step.clone(), apart, figures })
     }

@@ -50,7 +50,7 @@ const LIFE_REPEATS: f64 = 30.0;
 const LIFE_RUNS_MAX: f64 = 10.0;
 
 /// While a few late crashes leave the percentile open, a confirmation doubles its crashes, up to this number.
-const CRASHES_MAX: usize = 8 * CRASHES_FOR_P99;
+pub(super) const CRASHES_MAX: usize = 8 * CRASHES_FOR_P99;
 
 /// A steady timeline lasts this much longer than its measurement of ejections. A run ends with its last crash.
 const CRASH_RUN_LASTS: Span = Span::from_secs(86_400);
@@ -198,6 +198,18 @@ impl TrialPlan {
         let start = has_start.then(|| trial::start(&self.for_run(&small, seed), seed)).transpose()?;
         let scaled = |ejections: u64| (ejections as f64 / self.share_of_members).round() as u64;
         Ok(start.map(|start| ClusterStart { ejections: scaled(start.ejections), ..start }))
+    }
+
+    /// The mean time until all members know of a hung process. `None` if some never do.
+    pub(super) fn measure_hangs(&self) -> Option<f64> {
+        let small = smaller(&self.crashes).unwrap_or_else(|| self.crashes.clone());
+        let each = (small.topology.nodes / MEMBERS_PER_CRASH).max(1);
+        let run = |index| {
+            let seed = self.effort.first_seed.wrapping_add(index as u64);
+            Some(trial::hangs(&self.for_run(&small, seed), seed, each as u32).ok()??.as_secs_f64() * 1e3)
+        };
+        let means: Vec<f64> = (0..SURVEY_CRASHES.div_ceil(each)).into_par_iter().map(run).collect::<Option<_>>()?;
+        Some(means.iter().sum::<f64>() / means.len() as f64)
     }
 
     fn warm_up(&self) -> Duration {

@@ -6,6 +6,7 @@
 //! | `wishes` | the limits for detection time, needless ejections and traffic |
 //! | `timing` | the intervals and timeouts that are tried |
 //! | `settings` | these together with the pauses that are waited out |
+//! | `margins` | longer pauses, with which false reports can be proven to be rare |
 //! | `measure` | the runs with one interval and timeout |
 //! | `small_cluster` | the smaller cluster in which most runs are made |
 //! | `workload` | the traffic of the instances, which is measured once |
@@ -17,6 +18,7 @@
 //! | `search` | the order in which settings are tried, confirmed, and shown |
 //! | `progress` | the progress bar of the search |
 //! | `advice` | the answer, and `text` the same for a terminal |
+//! | `price` | what the answer costs and assumes |
 //! | `choices` | the table of choices, if the wishes conflict |
 
 mod advice;
@@ -25,7 +27,9 @@ mod choices;
 mod figures;
 mod forced_losses;
 mod forced_pauses;
+mod margins;
 mod measure;
+mod price;
 mod progress;
 mod safety;
 mod search;
@@ -43,5 +47,5 @@ pub use advice::TuneAdvice;
 pub use search::{TuneQuestion, advise};
 pub(crate) use settings::TunedSetting;
 pub use wishes::{EjectionRate, TuneRequirements, WishRanking, requirements};
-pub(crate) use wishes::{HOURS_PER_MONTH, Wish};
+pub(crate) use wishes::{Wish, per_period};
 pub use world::{NetworkSource, Pauses, RttMatrix, TuneWorld};

@@ -48,12 +48,15 @@ fn tested_timings() -> impl Iterator<Item = [Duration; 2]> {
 
 /// Whether the test covers the settings that `tune` changes, and all others have their defaults.
 pub(super) fn is_tested(tuning: &Tuning) -> bool {
-    let DetectorSettings { machine_pause, process_pause, .. } = tuning.detector;
+    let DetectorSettings { probe_interval, machine_pause, process_pause, .. } = tuning.detector;
+    let intervals = TESTED_INTERVALS_MS.map(Duration::from_millis);
+    let is_between = intervals.array_windows().any(|[low, high]| (low..=high).contains(&&probe_interval));
+    let between = is_between.then(|| [probe_interval, DetectorSettings::default().probe_timeout]);
     let is_it =
         |[interval, timeout]: [_; 2]| *tuning == defaults_with([interval, timeout, machine_pause, process_pause]);
     TESTED_MACHINE_PAUSES.contains(&machine_pause)
         && TESTED_PROCESS_PAUSES.contains(&process_pause)
-        && tested_timings().any(is_it)
+        && tested_timings().chain(between).any(is_it)
 }
 
 fn defaults_with([probe_interval, probe_timeout, machine_pause, process_pause]: [Duration; 4]) -> Tuning {

@@ -3,7 +3,8 @@
 //! One rule decides what is tried next: of the settings that no measurement has ruled out, those that differ the least
 //! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and
 //! with other seeds, and must pass the checks of `safety`. So must each choice, if the wishes conflict. Once settings
-//! have failed that for their crashes, it is a part of the search, and later ones must pass it twice.
+//! have failed that for their crashes, it is a part of the search, and later ones must pass it twice. If the runs cannot
+//! prove that an answer has few enough ejections, it gets the least margin with which they can.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,14 +15,15 @@ use tidings_core::settings::estimate::{Conditions, Estimate};
 use super::advice::{AdviceRow, NearestSettings, SearchLimit, SearchResult, TuneAdvice};
 use super::calls::CallModel;
 use super::figures::{TimingFigures, WishVerdict};
-use super::measure::{TrialEffort, TrialObserver as _, TrialPlan};
+use super::measure::{CRASHES_MAX, TrialEffort, TrialObserver as _, TrialPlan};
 use super::progress::SearchProgress;
 use super::safety;
 use super::settings::TunedSettings;
 use super::small_cluster::smaller;
-use super::wishes::{TuneRequirements, Wish, WishLimits, WishRanking};
+use super::timing::HALVINGS;
+use super::wishes::{HOURS_PER_MONTH, TuneRequirements, Wish, WishLimits, WishRanking};
 use super::workload::SearchedCluster;
-use crate::run::trial::HEADER_BYTES;
+use crate::run::trial::{ClusterStart, HEADER_BYTES};
 use crate::scenario::Scenario;
 use crate::scenario::units::Span;
 
@@ -105,7 +107,7 @@ impl TuneQuestion {
 /// up before they were measured.
 pub fn advise(question: &TuneQuestion, shows: bool, is_over: &(dyn Fn() -> bool + Sync)) -> Result<TuneAdvice, String> {
     if question.partition_p95.is_none() && question.ranking.is_some_and(|ranking| ranking.names_partition) {
-        return Err("--rank names partition, but there is no such wish; add --partition-p95 TIME".to_owned());
+        return Err("--rank names partition, but there is no such goal; add --partition-p95 TIME".to_owned());
     }
     let cannot_run = |what: &str| format!("the scenario cannot be run with the settings in use: {what}");
     let mut progress = SearchProgress::new(shows, is_over);
@@ -160,10 +162,11 @@ struct TimingSearch<'a> {
     question: &'a TuneQuestion,
     cluster: SearchedCluster,
     in_use: Tuning,
-    /// The estimate for each candidate.
-    estimates: BTreeMap<TunedSettings, Estimate>,
-    /// In the order in which they are tried. The first is in use.
+    conditions: Conditions,
+    /// The round settings, in the order in which they are tried. The first is in use.
     candidates: Vec<TunedSettings>,
+    /// The same, with the intervals between them. Only an answer is sought among these.
+    fine_candidates: Vec<TunedSettings>,
     tried: BTreeMap<TunedSettings, TriedTiming>,
     confirmations: u64,
     /// Whether the crashes of a confirmation have ruled settings out.
@@ -177,13 +180,12 @@ impl<'a> TimingSearch<'a> {
         let in_use = scenario.tuning.tuning();
         let rtt = Some(scenario.network().round_trip());
         let conditions = Conditions { members: scenario.topology.nodes, rtt, answered: 1.0 };
-        let candidates = TunedSettings::candidates(scenario);
-        let estimate = |settings: &TunedSettings| (*settings, Estimate::of(&settings.tuning(&in_use), &conditions));
         Self {
             question,
             cluster,
-            estimates: candidates.iter().map(estimate).collect(),
-            candidates,
+            conditions,
+            candidates: TunedSettings::candidates(scenario, 0),
+            fine_candidates: TunedSettings::candidates(scenario, HALVINGS),
             in_use,
             tried: BTreeMap::new(),
             confirmations: 0,
@@ -207,7 +209,7 @@ impl<'a> TimingSearch<'a> {
         let wishes = self.question.limits();
         let mut nearest = Vec::new();
         let (mut verdict, answer) = match self.fitting() {
-            Ok(Some(settings)) => (SearchResult::Fits, settings),
+            Ok(Some(settings)) => (SearchResult::Fits, self.provable(settings).unwrap_or(settings)),
             Ok(None) => {
                 let ranked = self.ranked();
                 nearest = self.ways_out(ranked.as_ref().ok().copied().flatten());
@@ -223,14 +225,13 @@ impl<'a> TimingSearch<'a> {
             // The answer stands even if there is no time left to show its neighbours.
             let _ = self.survey(&answer.neighbours(&self.candidates), TrialEffort::comparison(self.question.from));
         }
-        // Settings that stay although they miss a wish still get a verdict on their detection time.
-        if self.tried[&answer].confirmed_from.is_none() {
-            let others = wishes.with_limit(Wish::Ejections, f64::MAX).with_limit(Wish::Traffic, f64::MAX);
-            let is_open = self.tried[&answer].figures.verdict(Wish::Detection, &wishes) == WishVerdict::NotShown;
-            if is_open && matches!(self.confirm(answer, &others), Ok(true)) && self.tried[&answer].may_meet(&wishes) {
-                return self.advice();
-            }
+        // Settings that stay although they miss a wish still get a verdict on each.
+        let has_met_wishes = self.tried[&answer].may_meet(&wishes);
+        let _ = self.measure_until_decided(answer);
+        if !has_met_wishes && self.tried[&answer].may_meet(&wishes) {
+            return self.advice();
         }
+        self.count_ejections(answer, &wishes);
         // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
         if verdict == SearchResult::Conflict && self.tried.values().any(|tried| tried.may_meet(&wishes)) {
             return self.advice();
@@ -242,6 +243,10 @@ impl<'a> TimingSearch<'a> {
                 return self.advice();
             }
             verdict = if nearest.is_empty() { SearchResult::NothingFits } else { verdict };
+        }
+        for settings in [in_use, answer].into_iter().filter(|_| answer != in_use) {
+            let mean_ms = self.plan(settings, TrialEffort::comparison(self.question.from)).measure_hangs();
+            self.tried.entry(settings).and_modify(|tried| tried.figures.hang_mean_ms = mean_ms);
         }
         let model = self.question.call_model();
         let row = |(other, tried): (&TunedSettings, &TriedTiming)| AdviceRow {
@@ -256,9 +261,48 @@ impl<'a> TimingSearch<'a> {
             is_withheld: false,
         };
         let rows = self.tried.iter().map(row).collect();
-        let start = self.plan(answer, TrialEffort::comparison(self.question.from)).measure_start().ok().flatten();
-        let advice = TuneAdvice::new(self.question, answer, verdict, rows, nearest);
-        advice.with_limit(self.reached_limit()).with_causes(start, self.cluster.of_instances.packet_bytes_per_s)
+        let advice = TuneAdvice::new(self.question, answer, verdict, rows, nearest).with_limit(self.reached_limit());
+        let start_in_use = (answer != in_use).then(|| self.start(in_use)).flatten();
+        advice.with_causes(self.start(answer), start_in_use, self.cluster.of_instances.packet_bytes_per_s)
+    }
+
+    fn start(&self, settings: TunedSettings) -> Option<ClusterStart> {
+        self.plan(settings, TrialEffort::comparison(self.question.from)).measure_start().ok().flatten()
+    }
+
+    /// Whether the runs prove the wish for ejections, and a new cluster has no more of them than it allows in an hour.
+    fn is_proven(&self, settings: TunedSettings) -> bool {
+        let wishes = self.question.limits();
+        let at_start = || self.start(settings).map_or(0, |start| start.ejections);
+        self.tried[&settings].figures.verdict(Wish::Ejections, &wishes) == WishVerdict::Met
+            && at_start() as f64 <= wishes.limit(Wish::Ejections) / HOURS_PER_MONTH
+    }
+
+    /// Settings that meet the wishes like `found`, and for which that is proven. They have the least margin for it.
+    fn provable(&mut self, found: TunedSettings) -> Option<TunedSettings> {
+        let wishes = self.question.limits();
+        let (wish, others) = (wishes.limit(Wish::Ejections), wishes.with_limit(Wish::Ejections, f64::MAX));
+        if wish == 0.0 || self.is_proven(found) {
+            return None;
+        }
+        for settings in found.with_margins(&self.question.scenario, wish) {
+            if !self.may_meet(settings, &others) {
+                continue;
+            }
+            let effort = TrialEffort::survey(self.question.from);
+            self.survey(&[settings], effort).ok()?;
+            // Forced losses cost much less than a confirmation, which forces them again with other seeds.
+            let mut figures = self.tried[&settings].figures.clone();
+            if !figures.meets(&wishes) || self.plan(settings, effort).force_losses(&mut figures, wish).is_err() {
+                continue;
+            }
+            let is_promising = figures.verdict(Wish::Ejections, &wishes) == WishVerdict::Met
+                || self.plan(settings, effort).can_show(&figures, wish, self.question.seeds);
+            if is_promising && self.confirm(settings, &wishes).ok()? && self.is_proven(settings) {
+                return Some(settings);
+            }
+        }
+        None
     }
 
     fn reached_limit(&self) -> Option<SearchLimit> {
@@ -296,7 +340,7 @@ impl<'a> TimingSearch<'a> {
     }
 
     fn confirmed(&mut self, wishes: &WishLimits) -> Result<Option<TunedSettings>, SearchCutShort> {
-        while let Some(settings) = self.first_that_meets(wishes)? {
+        while let Some(settings) = self.first_that_meets(wishes, |search| &search.fine_candidates)? {
             if self.confirm(settings, wishes)? {
                 return Ok(Some(settings));
             }
@@ -330,22 +374,31 @@ impl<'a> TimingSearch<'a> {
         let wishes = self.question.limits();
         (1..=RELAXED_TIMES_MAX).find_map(|times| {
             let relaxed = wishes.with_limit(given_up, wishes.limit(given_up).max(1.0) * RELAXED_BY.powi(times));
-            let settings = self.first_that_meets(&relaxed).unwrap_or_else(|SearchCutShort| {
-                self.tried.iter().find(|(_, tried)| tried.may_meet(&relaxed)).map(|(settings, _)| *settings)
-            })?;
+            let settings =
+                self.first_that_meets(&relaxed, |search| &search.candidates).unwrap_or_else(|SearchCutShort| {
+                    self.tried.iter().find(|(_, tried)| tried.may_meet(&relaxed)).map(|(settings, _)| *settings)
+                })?;
             Some(NearestSettings { given_up, settings })
         })
     }
 
     /// The first candidate that meets `wishes` by what is measured so far, or by a quick measurement.
-    fn first_that_meets(&mut self, wishes: &WishLimits) -> Result<Option<TunedSettings>, SearchCutShort> {
-        while let Some(settings) = self.candidates.iter().copied().find(|settings| self.may_meet(*settings, wishes)) {
+    fn first_that_meets(
+        &mut self,
+        wishes: &WishLimits,
+        candidates: fn(&Self) -> &[TunedSettings],
+    ) -> Result<Option<TunedSettings>, SearchCutShort> {
+        while let Some(&settings) = candidates(self).iter().find(|settings| self.may_meet(**settings, wishes)) {
             if self.tried.contains_key(&settings) {
                 return Ok(Some(settings));
             }
             self.survey(&[settings], TrialEffort::survey(self.question.from))?;
         }
         Ok(None)
+    }
+
+    fn estimate(&self, settings: TunedSettings) -> Estimate {
+        Estimate::of(&settings.tuning(&self.in_use), &self.conditions)
     }
 
     fn may_meet(&self, settings: TunedSettings, wishes: &WishLimits) -> bool {
@@ -364,7 +417,7 @@ impl<'a> TimingSearch<'a> {
             }
             Wish::Ejections | Wish::Partition => 0.0,
             Wish::Traffic => {
-                let Estimate { bytes_per_s, packets_per_s, .. } = self.estimates[&settings];
+                let Estimate { bytes_per_s, packets_per_s, .. } = self.estimate(settings);
                 let idle = bytes_per_s + packets_per_s * HEADER_BYTES as f64;
                 idle * TRAFFIC_PER_ESTIMATE_MIN + self.cluster.of_instances.packet_bytes_per_s
             }
@@ -387,7 +440,7 @@ impl<'a> TimingSearch<'a> {
             Wish::Detection | Wish::Partition => {
                 let is_crash = wish == Wish::Detection;
                 let usual_ms = if is_crash { tried.usual_detection_ms } else { tried.figures.partition_mean_ms() };
-                let (new, old) = (&self.estimates[&as_patient], &self.estimates[&other]);
+                let (new, old) = (self.estimate(as_patient), self.estimate(other));
                 let share = new.detect_p50.div_duration_f64(old.detect_p50);
                 let share = share.min(new.detect_p99.div_duration_f64(old.detect_p99));
                 // Faster settings may find a crash that these never found.
@@ -429,7 +482,10 @@ impl<'a> TimingSearch<'a> {
     /// Whether settings meet `wishes` with seeds that were not used yet, and pass the checks of correctness.
     fn confirm(&mut self, settings: TunedSettings, wishes: &WishLimits) -> Result<bool, SearchCutShort> {
         self.measure_percentile(settings, wishes)?;
-        self.count_ejections(settings, wishes);
+        let figures = &self.tried[&settings].figures;
+        if figures.has_percentile() && figures.meets(&wishes.with_limit(Wish::Ejections, f64::MAX)) {
+            self.count_ejections(settings, wishes);
+        }
         if !self.tried[&settings].figures.meets(wishes) {
             return Ok(false);
         }
@@ -472,14 +528,32 @@ impl<'a> TimingSearch<'a> {
         Ok(())
     }
 
-    /// Follows the stopping rule, if only the ejections leave open whether the settings meet `wishes`.
+    /// Adds crashes and partitions while their verdict is open, up to a limit.
+    fn measure_until_decided(&mut self, settings: TunedSettings) -> Result<(), SearchCutShort> {
+        let wishes = self.question.limits();
+        loop {
+            let earlier = &self.tried[&settings].figures;
+            let is_open = |wish| wish != Wish::Ejections && earlier.verdict(wish, &wishes) == WishVerdict::NotShown;
+            if !wishes.stated().any(is_open) || earlier.crashes >= CRASHES_MAX || earlier.broken.is_some() {
+                return Ok(());
+            }
+            let lives = usize::from(!earlier.has_percentile());
+            let effort = self.begin_confirmation(format!("measuring more crashes with {settings}"), lives);
+            let figures = self.measure(settings, effort, None)?;
+            let tried = self.tried.get_mut(&settings).expect("they were tried");
+            tried.figures.merge(&figures);
+            tried.figures.broken = figures.broken;
+            tried.confirmed_from.get_or_insert(effort.first_seed);
+        }
+    }
+
+    /// Follows the stopping rule, if it is open whether the settings meet the wish for ejections.
     fn count_ejections(&mut self, settings: TunedSettings, wishes: &WishLimits) {
         let TriedTiming { figures, is_counted, .. } = &self.tried[&settings];
-        let meets_others = figures.has_percentile() && figures.meets(&wishes.with_limit(Wish::Ejections, f64::MAX));
-        if *is_counted || !meets_others || figures.verdict(Wish::Ejections, wishes) != WishVerdict::NotShown {
+        if *is_counted || self.progress.is_over() || figures.verdict(Wish::Ejections, wishes) != WishVerdict::NotShown {
             return;
         }
-        let effort = self.begin_confirmation(format!("counting the ejections of {settings}"), self.question.seeds);
+        let effort = self.begin_confirmation(format!("counting the false reports of {settings}"), self.question.seeds);
         let plan = self.plan(settings, effort);
         let tried = self.tried.get_mut(&settings).expect("they were tried");
         tried.figures.broken = plan.count_ejections(&mut tried.figures, wishes, &self.progress).err();

@@ -89,12 +89,12 @@ impl TunedSettings {
     }
 
     /// All that may be tried, beginning with those in use. All pauses are tried before the next timing, because a pause
-    /// is waited out once, and a timeout at each step of the detector.
-    pub(super) fn candidates(scenario: &Scenario) -> Vec<Self> {
+    /// is waited out once, and a timeout at each step of the detector. See [`ProbeTiming::candidates`] for `halvings`.
+    pub(super) fn candidates(scenario: &Scenario, halvings: u32) -> Vec<Self> {
         let in_use = scenario.tuning.tuning();
         let pauses = PauseSettings::candidates(scenario);
         let with_pauses = |timing| pauses.iter().map(move |&pauses| Self { timing, pauses });
-        ProbeTiming::of(&in_use).candidates().into_iter().flat_map(with_pauses).collect()
+        ProbeTiming::of(&in_use).candidates(halvings).into_iter().flat_map(with_pauses).collect()
     }
 
     /// The candidates that show the trade-off around these settings: other timings, and other values of the pauses that
@@ -169,7 +169,7 @@ fn lengths(scenario: &Scenario, kind: PauseKind, name: &str, margins_ms: &[u64])
     all.into_iter().rev().take(LENGTHS_TRIED).flat_map(with_margins).map(Span::from_millis).collect()
 }
 
-fn is_allowed(name: &str, length: Span) -> bool {
+pub(super) fn is_allowed(name: &str, length: Span) -> bool {
     tidings_core::settings::parse(&format!("{name}={}ms", length.0.as_millis()))
         .is_ok_and(|(setting, value)| setting.set(&mut Tuning::default(), value).is_ok())
 }

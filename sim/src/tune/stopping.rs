@@ -4,11 +4,13 @@
 use rayon::prelude::*;
 
 use super::figures::TimingFigures;
-use super::forced_losses;
+use super::forced_losses::{self, LossOccasion};
+use super::forced_pauses::without_pauses;
 use super::measure::{TrialObserver, TrialPlan};
 use super::wishes::{Wish, WishLimits};
 
-/// The most that is spent for each of `--seeds`, if that can show the wish. It takes about 20 s of CPU time.
+/// The most that is spent for each of `--seeds`, if that can show the wish. It takes about this much CPU time.
+pub(super) const CPU_S_PER_SEED: f64 = 20.0;
 const SHOWING_MEMBER_S: f64 = 1_000_000.0;
 
 /// What is spent otherwise, to find settings that are clearly worse than wished.
@@ -35,14 +37,10 @@ impl TrialPlan {
         observer: &dyn TrialObserver,
     ) -> Result<(), String> {
         let wish = wishes.limit(Wish::Ejections);
-        let mut seeds = (0..).map(|index| self.effort.first_seed.wrapping_add(index));
-        if self.is_steady && figures.ejections == 0 && self.life.timeline.iter().all(|s| s.get_ref().every.is_none()) {
-            let packets_per_s = figures.packets_per_s * self.life.topology.nodes as f64 / self.share_of_members;
-            let seed = seeds.next().expect("they never end");
-            figures.forced_losses = forced_losses::measure(&self.life, packets_per_s, wish, seed)?;
-        }
+        let mut seeds = (1..).map(|index| self.effort.first_seed.wrapping_add(index));
+        self.force_losses(figures, wish)?;
         let lives = self.effort.lives as f64;
-        let can_show = self.cost_of_showing(figures, wish) <= SHOWING_MEMBER_S * lives;
+        let can_show = self.can_show(figures, wish, self.effort.lives);
         let budget = if can_show { SHOWING_MEMBER_S } else { LOOKING_MEMBER_S } * lives;
         let mut spent = 0.0;
         while spent < budget && !observer.is_over() {
@@ -61,6 +59,33 @@ impl TrialPlan {
             spent += cost.max(RUN_MEMBER_S);
             observer.note_run(cost / budget);
         }
+        let seeds = (self.cost_of_showing(figures, wish) / SHOWING_MEMBER_S).max(2.0 * lives).ceil();
+        figures.seeds_to_prove = Some(seeds).filter(|seeds| seeds.is_finite() && figures.ejections_below() > wish);
+        Ok(())
+    }
+
+    /// Adds the runs with forced losses, for each cause that has had no ejection.
+    pub(super) fn force_losses(&self, figures: &mut TimingFigures, wish: f64) -> Result<(), String> {
+        if !self.is_steady {
+            return Ok(());
+        }
+        let calm = without_pauses(&self.life);
+        let measure = |occasion| forced_losses::measure(&calm, occasion, wish, self.effort.first_seed);
+        let of_pause = |step| measure(LossOccasion::Pause(step, self.share_of_members));
+        for (forced, found) in self.forced.iter().zip(&mut figures.forced_pauses) {
+            if found.ejections == 0 && found.ejections_below() > wish / (self.forced.len() + 1) as f64 {
+                found.with_losses = of_pause(&forced.step)?;
+            }
+        }
+        if figures.ejections > 0 {
+            return Ok(());
+        }
+        let packets_per_s = figures.packets_per_s * self.life.topology.nodes as f64 / self.share_of_members;
+        let frequent = self.life.timeline.par_iter().map(toml::Spanned::get_ref).filter(|step| step.every.is_some());
+        if let Some(frequent) = frequent.map(of_pause).collect::<Result<_, _>>()? {
+            figures.frequent_pauses = frequent;
+            figures.forced_losses = measure(LossOccasion::Packet(packets_per_s))?;
+        }
         Ok(())
     }
 
@@ -70,6 +95,11 @@ impl TrialPlan {
         let share = wish / (self.forced.len() + 1) as f64;
         let all = forced.chain([(None, figures.other_ejections_below())]);
         all.map(|(cause, below)| (cause, below / share)).filter(|(_, factor)| *factor > 1.0).collect()
+    }
+
+    /// Whether the runs that this many `--seeds` allow would show the wish, if they had no ejection.
+    pub(super) fn can_show(&self, figures: &TimingFigures, wish: f64, seeds: usize) -> bool {
+        self.cost_of_showing(figures, wish) <= SHOWING_MEMBER_S * seeds as f64
     }
 
     /// What it costs to show the wish, if no further run has an ejection.

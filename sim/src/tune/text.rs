@@ -6,6 +6,7 @@ use super::advice::{AdviceRow, SearchLimit, SearchResult, TuneAdvice};
 use super::figures::{TimingFigures, WishVerdict};
 use super::forced_losses::ForcedLossFigures;
 use super::forced_pauses::ForcedPauseFigures;
+use super::stopping::CPU_S_PER_SEED;
 use super::wishes::Wish;
 use crate::scenario::units::Span;
 
@@ -13,7 +14,7 @@ impl TuneAdvice {
     /// The heads of the table's columns.
     pub(crate) fn columns(&self) -> Vec<String> {
         let mut heads = vec!["interval", "timeout", "machine", "process", "mean", "slowest", "crashes", "confirmed"];
-        heads.extend(self.wishes_after_detection().map(Wish::word));
+        heads.extend(self.wishes_after_detection().map(Wish::head));
         heads.extend(["failed calls", ""]);
         heads.into_iter().map(str::to_owned).collect()
     }
@@ -31,13 +32,13 @@ impl TuneAdvice {
             (true, "mean, slowest: the time until all members knew of a silent crash."),
             (self.candidates.iter().any(is_never), "never: some member did not know of one after five minutes."),
             (true, "confirmed: measured again with new seeds, and with enough crashes for a percentile."),
-            (true, "ejections: running members taken out."),
+            (true, "false reports: running members that were taken out."),
             (
                 self.wishes.partition_p95_ms.is_some(),
                 "partition: the longest time until all members had noticed a split into halves.",
             ),
             (true, &self.call_model.legend()),
-            (true, "*: the figure, or its upper limit, misses your wish."),
+            (true, "*: the figure, or its upper limit, misses your goal."),
             (true, "worse: more calls fail than with the settings in use."),
         ];
         lines.iter().filter_map(|(is_used, line)| is_used.then_some(*line)).collect::<Vec<_>>().join("\n")
@@ -52,17 +53,17 @@ impl TuneAdvice {
                 let verb = if answer.is_in_use { "Keep" } else { "Use" };
                 let open = self.verdicts.iter().filter(|(_, verdict)| **verdict != WishVerdict::Met);
                 match open.map(|(wish, _)| wish.name()).collect::<Vec<_>>().join(" and ") {
-                    open if open.is_empty() => format!("{verb} {timing}: all wishes are met."),
-                    open => format!("{verb} {timing}. The wish for {open} is not shown; the others are met."),
+                    open if open.is_empty() => format!("{verb} {timing}: all goals are met."),
+                    open => format!("{verb} {timing}. The goal for {open} is not proven; the others are met."),
                 }
             }
-            SearchResult::CostsCalls => format!("The wishes can be met, but more calls would fail. In use: {timing}."),
+            SearchResult::CostsCalls => format!("The goals can be met, but more calls would fail. In use: {timing}."),
             SearchResult::Conflict if answer.is_in_use => {
-                format!("No settings were found that meet all wishes. In use: {timing}.")
+                format!("No settings were found that meet all goals. In use: {timing}.")
             }
-            SearchResult::Conflict => format!("No settings were found that meet all wishes. The nearest: {timing}."),
+            SearchResult::Conflict => format!("No settings were found that meet all goals. The nearest: {timing}."),
             SearchResult::NothingFits => {
-                format!("No safe settings were found that miss only one wish. In use: {timing}.")
+                format!("No safe settings were found that miss only one goal. In use: {timing}.")
             }
             SearchResult::CutShort => format!("The search ended before an answer was confirmed. In use: {timing}."),
         }
@@ -77,7 +78,7 @@ impl TuneAdvice {
             let verdict = match self.verdicts[&wish] {
                 WishVerdict::Met => "met",
                 WishVerdict::NotMet => "NOT MET",
-                WishVerdict::NotShown => "not shown",
+                WishVerdict::NotShown => "not proven",
             };
             let (above, below) = figures.limits(wish);
             let is_missed = self.verdicts[&wish] == WishVerdict::NotMet;
@@ -122,7 +123,7 @@ impl TuneAdvice {
                     None => (seen, "UDP payload, without encryption".to_owned()),
                 },
             };
-            let first = format!("{value} ({verdict}, wish: {limit})");
+            let first = format!("{value} ({verdict}, goal: {limit})");
             (wish.name(), [first].into_iter().chain(basis.lines().map(str::to_owned)).collect())
         });
         lines.collect()
@@ -130,12 +131,8 @@ impl TuneAdvice {
 
     /// Why the answer is not better, and what the user can do.
     pub(crate) fn reasons(&self) -> Vec<String> {
-        let mut lines: Vec<String> = self.candidates.iter().filter_map(|row| self.cost(row)).collect();
-        if self.fits() && self.verdicts[&Wish::Ejections] == WishVerdict::NotShown {
-            lines.push(
-                "The runs prove no lower rate of ejections. More --seeds lower the limit in proportion.".to_owned(),
-            );
-        }
+        let mut lines: Vec<String> = self.candidates.iter().filter_map(|row| self.price(row)).collect();
+        lines.extend(self.about_proof());
         let is_unchecked = |row: &&AdviceRow| {
             row.figures.has_percentile() && row.figures.meets(&self.wishes) && row.unsafe_because.is_none()
         };
@@ -147,8 +144,9 @@ impl TuneAdvice {
         if self.verdict == SearchResult::NothingFits {
             lines.extend(self.wishes.stated().filter_map(|wish| self.unmet(wish)));
         }
+        lines.extend(self.about_limit().map(str::to_owned));
         if !self.is_offered() || self.costs_calls(self.answer_row()) {
-            lines.extend(self.ways_on());
+            lines.extend(self.how_to_keep_the_settings());
         }
         for row in &self.candidates {
             let why = row.unsafe_because.as_ref().or(row.figures.broken.as_ref());
@@ -158,10 +156,9 @@ impl TuneAdvice {
         lines
     }
 
-    /// What a user can change, beside picking a choice, if there is no answer or more calls fail with it.
-    fn ways_on(&self) -> impl Iterator<Item = String> {
-        let limit = match self.limit {
-            _ if self.is_offered() => None,
+    fn about_limit(&self) -> Option<&'static str> {
+        match self.limit {
+            _ if self.is_proven() => None,
             Some(SearchLimit::Time) => Some("The time was up; raise --time-max for a longer search."),
             Some(SearchLimit::Candidates) => Some("No further settings could be tried; raise --candidates for more."),
             // The files of 0.1.3 do not say which limit it was.
@@ -169,28 +166,36 @@ impl TuneAdvice {
                 Some("--time-max and --candidates allow a longer search.")
             }
             None => None,
-        };
-        let in_use = self.candidates.iter().find(|row| row.is_in_use).and_then(|row| {
-            let doubt = if row.figures.has_percentile() { "" } else { ", or further: their row is not confirmed" };
-            Some(format!("To keep the settings in use, relax the wishes to about {}{doubt}.", self.relaxed_for(row)?))
-        });
-        limit.map(str::to_owned).into_iter().chain(in_use)
+        }
     }
 
-    /// The price of the settings that the search found, against the settings in use.
-    fn cost(&self, row: &AdviceRow) -> Option<String> {
-        let is_found = row.is_withheld || (row.is_answer && !row.is_in_use);
-        if !is_found {
-            return None;
+    fn how_to_keep_the_settings(&self) -> Option<String> {
+        let row = self.candidates.iter().find(|row| row.is_in_use)?;
+        let doubt = if row.figures.has_percentile() { "" } else { ", or further: their row is not confirmed" };
+        Some(format!("To keep the settings in use, relax the goals to about {}{doubt}.", self.relaxed_for(row)?))
+    }
+
+    /// Says what would prove the wish for ejections of the answer, or that the settings in use may be good enough.
+    fn about_proof(&self) -> Option<String> {
+        let row = self.candidates.iter().find(|row| row.is_in_use).filter(|_| self.is_proven());
+        let row = row.unwrap_or(self.answer_row());
+        let verdict = row.figures.verdict(Wish::Ejections, &self.wishes);
+        let limit = self.wishes.written(Wish::Ejections, row.figures.ejections_below());
+        let start = self.start_in_use.filter(|start| start.ejections > 0);
+        let start = start.map_or_default(|start| format!("\n  In a new cluster, they make {}.", start.ejections));
+        match row.figures.seeds_to_prove {
+            _ if !row.is_answer => row.figures.meets(&self.wishes).then(|| {
+                format!("You can keep the settings in use. Their false reports are proven only below {limit}.{start}")
+            }),
+            _ if verdict != WishVerdict::NotShown => None,
+            _ if self.wishes.limit(Wish::Ejections) == 0.0 => Some("No runs can prove a goal of 0.".to_owned()),
+            Some(seeds) => Some(format!(
+                "A proof for the false reports needs at least --seeds {seeds}, about {:.0} CPU minutes.\n  \
+                 A higher --detect-p99 may leave room for a margin, which is proven in seconds.",
+                (seeds * CPU_S_PER_SEED / 60.0).ceil()
+            )),
+            None => Some("A proof for the false reports needs more --seeds or more --time-max.".to_owned()),
         }
-        let in_use = self.candidates.iter().find(|other| other.is_in_use)?;
-        let cost = format!("Failed calls: {}, against {} in use.", row.failed_calls(), in_use.failed_calls());
-        if row.is_withheld {
-            return Some(format!("Not offered: {}. {cost}", row.settings()));
-        }
-        let later_ms = row.figures.detect_mean_ms.zip(in_use.figures.detect_mean_ms).map(|(new, old)| new - old);
-        let Some(later_ms) = later_ms.filter(|ms| *ms > 0.0) else { return Some(cost) };
-        Some(format!("The price: a crash is known {} later, on average. {cost}", Wish::Detection.written(later_ms)))
     }
 
     /// Says so if no tried settings meet this wish.
@@ -203,7 +208,7 @@ impl TuneAdvice {
         let timing = best.settings();
         (value > limit).then(|| {
             let (value, limit) = (self.wishes.written(wish, value), wish.written(limit));
-            format!("The wish for {name} of {limit} is out of reach: the best was {value}, with {timing}.")
+            format!("The goal for {name} of {limit} is out of reach: the best was {value}, with {timing}.")
         })
     }
 
@@ -258,18 +263,27 @@ fn basis_of_ejections(figures: &TimingFigures, limit: impl Fn(f64) -> Option<Str
     let below = |rate| limit(rate).map(|limit| format!(", so below {limit}")).unwrap_or_default();
     let of_pauses = figures.forced_pauses.iter().map(|pauses| {
         let ForcedPauseFigures { ejections, simulated, lasts, .. } = pauses;
-        format!("{ejections} in {simulated} pauses of {lasts}{}\n", below(pauses.ejections_below()))
+        let trials = match pauses.with_losses.filter(|_| pauses.limit_by_losses().is_some()) {
+            Some(forced) => forced_trials(&forced),
+            None => format!("{simulated} pauses of {lasts}"),
+        };
+        format!("{ejections} in {trials}{}\n", below(pauses.ejections_below()))
     });
     let otherwise = if figures.forced_pauses.is_empty() { "" } else { "otherwise " };
     let exposure = match (figures.forced_losses.filter(|_| figures.limit_by_forced_losses().is_some()), figures.hours) {
-        (Some(ForcedLossFigures { simulated, losses, .. }), _) => {
-            format!("{simulated} trials with {losses} lost packets in a row")
+        (Some(alone), _) => {
+            figures.frequent_pauses.iter().chain([&alone]).map(forced_trials).collect::<Vec<_>>().join(",\nand ")
         }
         (None, hours) if hours * 60.0 < 2.0 => format!("{:.0} seconds", hours * 3_600.0),
         (None, hours) => format!("{:.0} minutes", hours * 60.0),
     };
     let others = format!("{otherwise}{} in {exposure}{}", figures.ejections, below(figures.other_ejections_below()));
     of_pauses.chain([others]).collect()
+}
+
+fn forced_trials(ForcedLossFigures { simulated, losses, pause, .. }: &ForcedLossFigures) -> String {
+    let trials = pause.map_or_else(|| "trials".to_owned(), |lasts| format!("pauses of {lasts}"));
+    format!("{simulated} {trials} with {losses} lost packets in a row")
 }
 
 fn toml_line(name: &str, value: &str) -> String {
@@ -286,7 +300,7 @@ fn rust_call(name: &str, value: &str) -> String {
 }
 
 impl AdviceRow {
-    fn failed_calls(&self) -> String {
+    pub(super) fn failed_calls(&self) -> String {
         match self.failed_calls_per_day {
             Some(calls) if calls < 100.0 => format!("{calls:.1}/day"),
             Some(calls) => format!("{calls:.0}/day"),
@@ -295,18 +309,23 @@ impl AdviceRow {
     }
 }
 
-/// Writes the table first and the answer last, where a terminal shows it.
+/// Writes the answer, and the table of all settings only if that is no help.
 impl fmt::Display for TuneAdvice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut lines = vec![self.columns()];
-        lines.extend(self.candidates.iter().map(|row| self.cells(row)));
-        write_table(f, &lines)?;
-        writeln!(f, "{}\n\n{}", self.legend(), self.headline().replace(". ", ".\n"))?;
+        writeln!(f, "{}", self.headline().replace(". ", ".\n").replace(": all goals", ":\nall goals"))?;
         for (name, lines) in self.figures() {
             writeln!(f, "  {name:<19}  {}", lines.join(&format!("\n{:23}", "")))?;
         }
         self.reasons().iter().try_for_each(|line| writeln!(f, "{line}"))?;
         write_table(f, &self.choices())?;
+        if !self.is_offered() && self.nearest.is_empty() {
+            let rows = self.candidates.iter().map(|row| self.cells(row));
+            writeln!(f)?;
+            write_table(f, &Vec::from_iter([self.columns()].into_iter().chain(rows)))?;
+        }
+        if !self.is_offered() || !self.nearest.is_empty() {
+            writeln!(f, "{}", self.legend())?;
+        }
         self.forms().iter().try_for_each(|(name, text)| writeln!(f, "\n# {name}\n{text}"))
     }
 }

@@ -19,6 +19,12 @@ const INTERVALS_MS: RangeInclusive<u64> = 100..=30_000;
 /// never do. So a shorter timeout would look better here than it is.
 const TIMEOUTS_MS: RangeInclusive<u64> = 40..=10_000;
 
+/// After this many halvings, neighbouring intervals are at most about 6 % apart.
+pub(super) const HALVINGS: u32 = 3;
+
+/// Each halving counts as this much of a change. That is half of the widest gap, which has the ratio 1.5.
+const CHANGE_PER_HALVING: f64 = 0.21;
+
 /// A heartbeat interval and a timeout.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct ProbeTiming {
@@ -46,14 +52,29 @@ impl ProbeTiming {
     }
 
     /// All timings that may be tried if this one is in use: this one first, then those that change the least.
-    pub(super) fn candidates(self) -> Vec<Self> {
+    ///
+    /// With the timeout in use, the gaps between the round intervals are halved this often. Each middle comes later than
+    /// the ends of its gap, and a measurement of it rules out one half. So the search bisects.
+    pub(super) fn candidates(self, halvings: u32) -> Vec<Self> {
         let timeouts = ladder(TIMEOUTS_MS, self.probe_timeout);
         let with_timeouts =
             |probe_interval| timeouts.iter().map(move |&probe_timeout| Self { probe_interval, probe_timeout });
-        let mut all: Vec<Self> =
-            ladder(INTERVALS_MS, self.probe_interval).into_iter().flat_map(with_timeouts).collect();
-        all.sort_by(|one, other| self.change_to(*one).total_cmp(&self.change_to(*other)));
-        all
+        let mut intervals = ladder(INTERVALS_MS, self.probe_interval);
+        let round = intervals.iter().copied().flat_map(with_timeouts);
+        let mut all: Vec<_> = round.map(|timing| (self.change_to(timing), timing)).collect();
+        for halving in 1..=halvings {
+            intervals.sort_unstable();
+            let middle = |[low, high]: &[Span; 2]| ((low.0 + high.0).as_millis() as u64 / 2).next_multiple_of(5);
+            let middles = intervals.array_windows().map(middle).map(Span::from_millis);
+            let middles: Vec<_> = middles.filter(|middle| !intervals.contains(middle)).collect();
+            let timings = middles.iter().map(|&probe_interval| Self { probe_interval, ..self });
+            all.extend(
+                timings.map(|timing| (self.change_to(timing) + CHANGE_PER_HALVING * f64::from(halving), timing)),
+            );
+            intervals.extend(middles);
+        }
+        all.sort_by(|one, other| one.0.total_cmp(&other.0));
+        all.into_iter().map(|(_, timing)| timing).collect()
     }
 
     /// The timings that show the trade-off around this one: half and twice the interval, and the same for
@@ -101,7 +122,7 @@ mod tests {
     #[test]
     fn the_settings_in_use_come_first_and_every_candidate_is_allowed() {
         let shipped = Tuning::default();
-        let candidates = ProbeTiming::of(&shipped).candidates();
+        let candidates = ProbeTiming::of(&shipped).candidates(HALVINGS);
         assert_eq!(candidates[0], ProbeTiming::of(&shipped));
         assert_eq!(candidates[1].to_string(), "probe_interval 400ms, probe_timeout 80ms");
         for candidate in candidates {

@@ -57,10 +57,15 @@ impl Wish {
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Detection => "detection time",
-            Self::Ejections => "needless ejections",
+            Self::Ejections => "false reports",
             Self::Traffic => "traffic of a member",
             Self::Partition => "partition detection",
         }
+    }
+
+    /// The head of its column in a table.
+    pub(super) const fn head(self) -> &'static str {
+        if matches!(self, Self::Ejections) { self.name() } else { self.word() }
     }
 
     /// The word for this wish in a [`WishRanking`].
@@ -107,7 +112,7 @@ fn written_rate(count: f64, period: &str) -> String {
 }
 
 /// A monthly rate as a count in the shortest period that has at least one.
-fn per_period(per_month: f64) -> (f64, &'static str) {
+pub(crate) fn per_period(per_month: f64) -> (f64, &'static str) {
     let per = |(period, hours): (&'static str, f64)| (per_month / HOURS_PER_MONTH * hours, period);
     PERIODS.map(per).into_iter().find(|(count, _)| *count >= 1.0).unwrap_or((per_month, "month"))
 }
@@ -174,7 +179,7 @@ impl FromStr for WishRanking {
         let place = |wish: &Wish| words.iter().position(|word| *word == wish.word());
         if Wish::ALL.iter().filter_map(place).count() < words.len() {
             let all = Wish::ALL.map(Wish::word).join(",");
-            return Err(format!("name each wish at most once, the most important first: {all}"));
+            return Err(format!("name each goal at most once, the most important first: {all}"));
         }
         let mut wishes = Wish::ALL;
         wishes.sort_by_key(|wish| place(wish).unwrap_or(usize::MAX));

@@ -51,7 +51,7 @@ pub(super) enum PauseKind {
 }
 
 impl PauseKind {
-    fn of(step: &Step) -> Option<Self> {
+    pub(super) fn of(step: &Step) -> Option<Self> {
         let is_pause = step.paused().is_some() || step.block.is_some();
         is_pause.then_some(if step.stop.is_some() { Self::Process } else { Self::Machine })
     }

@@ -418,6 +418,15 @@ impl World {
         self.net.link.lose_next(host, count);
     }
 
+    /// Loses the next `count` packets from `host`.
+    pub(crate) fn lose_next_sent_packets(&mut self, host: HostIndex, count: u32) {
+        self.net.link.lose_next_sent(host, count);
+    }
+
+    pub(crate) const fn has_forced_losses_left(&self) -> bool {
+        self.net.link.has_forced_losses_left()
+    }
+
     fn assert_runs_normally(&self, host: HostIndex) {
         assert!(self.hosts[host].node.is_some(), "host {host} does not run");
         assert!(matches!(self.hosts[host].hold, ProcessPause::Running), "host {host} is frozen or blocked already");

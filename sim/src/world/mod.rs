@@ -125,6 +125,7 @@ pub struct World {
     events_processed_at: Time,
     drains: Vec<FinishedDrain>,
     departures: u64,
+    last_active_host: HostIndex,
     hosts: HostTable,
     layout: ClusterLayout,
     /// `None` if all hosts form one cluster.
@@ -163,6 +164,7 @@ impl World {
             events_processed_at: Time::ZERO,
             drains: Vec::new(),
             departures: 0,
+            last_active_host: 0,
             hosts: HostTable::default(),
             layout: ClusterLayout::default(),
             regions: None,
@@ -454,6 +456,16 @@ impl World {
         self.invariants.view_changes()
     }
 
+    /// The host whose node has handled the last input.
+    pub(crate) const fn last_active_host(&self) -> HostIndex {
+        self.last_active_host
+    }
+
+    /// Whether `host` has a process that is not leaving.
+    pub(crate) fn is_running(&self, host: HostIndex) -> bool {
+        host < self.hosts.len() && self.hosts[host].node.is_some() && !self.hosts[host].is_leaving
+    }
+
     /// How often the fingerprints of the view on `host` have changed so far. Each start changes them.
     pub(crate) fn fingerprint_changes(&self, host: HostIndex) -> u64 {
         self.hosts[host].fingerprint_changes
@@ -619,6 +631,7 @@ impl World {
         }
         // With programs attached, these are under test. Checking the records of all nodes would double the time.
         let is_sampled = check::is_sampled(index, self.hosts.len()) && (self.for_programs.is_none() || index == 0);
+        self.last_active_host = index;
         let host = &mut self.hosts[index];
         let published = host.apply_events(self.net.now, &out.events);
         if let Err(what) = self.invariants.check(host, &out.events, is_sampled) {

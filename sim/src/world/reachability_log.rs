@@ -26,6 +26,14 @@ struct ReachabilityChange {
     is_unreachable: bool,
     /// The observer has not changed its mind: its process has ended.
     is_stop: bool,
+    /// The observer has reported a member behind a cut.
+    is_cut_off: bool,
+}
+
+impl ReachabilityChange {
+    const fn new(at: Time, observer: HostIndex, is_unreachable: bool) -> Self {
+        Self { at, observer, is_unreachable, is_stop: false, is_cut_off: false }
+    }
 }
 
 /// The time for which a process ran on a host. `until` is `None` while it runs.
@@ -53,11 +61,6 @@ pub struct ReachabilityLog {
 }
 
 impl ReachabilityLog {
-    /// Grows with each report.
-    pub(crate) const fn entries(&self) -> usize {
-        self.kept
-    }
-
     pub(crate) fn log_start(&mut self, at: Time, host: HostIndex) {
         self.lives.entry(host).or_default().push(ProcessLife { from: at, until: None });
     }
@@ -73,7 +76,7 @@ impl ReachabilityLog {
                 && self.kept < MARKS_MAX
             {
                 self.kept += 1;
-                marks.push(ReachabilityChange { at, observer: host, is_unreachable: false, is_stop: true });
+                marks.push(ReachabilityChange { is_stop: true, ..ReachabilityChange::new(at, host, false) });
             }
         }
     }
@@ -93,7 +96,12 @@ impl ReachabilityLog {
             self.reported_at.entry(observer).or_default().insert(at);
         }
         let (_, marks) = self.by_subject.entry(about).or_insert((subject, Vec::new()));
-        marks.push(ReachabilityChange { at, observer, is_unreachable: is_out, is_stop: false });
+        marks.push(ReachabilityChange::new(at, observer, is_out));
+    }
+
+    pub(crate) fn mark_last_as_cut_off(&mut self, about: StartKey) {
+        let last = self.by_subject.get_mut(&about).and_then(|(_, marks)| marks.last_mut());
+        last.into_iter().for_each(|mark| mark.is_cut_off = true);
     }
 
     pub(crate) fn log_avoided(&mut self, at: Time, observer: HostIndex, subject: HostIndex) {
@@ -189,6 +197,7 @@ impl ReachabilityLog {
     ///
     /// The first time runs from `begin` until the last of them counted the member as unreachable or down, at most until
     /// `end`. The second runs from `end` until the last of them counted it as reachable again, at most until `now`.
+    /// Observers behind a cut do not count.
     pub fn detection_and_recovery(
         &self,
         about: StartKey,
@@ -200,9 +209,13 @@ impl ReachabilityLog {
         let (mut slowest, mut last_back) = (Duration::ZERO, Duration::ZERO);
         for observer in observers {
             let mine = || marks().filter(|mark| mark.observer == *observer);
+            let last = mine().take_while(|mark| mark.at <= end).last();
+            if last.is_some_and(|mark| mark.is_cut_off) {
+                continue;
+            }
             let out = mine().find(|mark| mark.is_unreachable && begin <= mark.at && mark.at <= end);
             slowest = slowest.max(out.map_or(end, |mark| mark.at).since(begin));
-            if mine().take_while(|mark| mark.at <= end).last().is_some_and(|mark| mark.is_unreachable) {
+            if last.is_some_and(|mark| mark.is_unreachable) {
                 let back = mine().find(|mark| !mark.is_unreachable && mark.at > end);
                 last_back = last_back.max(back.map_or(now, |mark| mark.at).since(end));
             }

@@ -120,6 +120,8 @@ pub struct ReportLog {
     /// For each member, the running observers that count it as unreachable or down. A member that is first unreachable
     /// and then down counts once.
     counted_unreachable: BTreeMap<StartKey, BTreeSet<HostIndex>>,
+    /// Those of them that had no reason to: the member ran, and was not cut off.
+    counted_wrongly: BTreeMap<StartKey, BTreeSet<HostIndex>>,
     ejections: u64,
     last_ejection: Option<Time>,
     reachability_log: ReachabilityLog,
@@ -174,10 +176,15 @@ impl ReportLog {
     }
 
     /// How often a member was taken out needlessly: it was reported as unreachable or down, although it ran and was not
-    /// cut off. An ejection counts once, however many members report it, and lasts until all count the member as
-    /// reachable again.
+    /// cut off. An ejection counts once, however many members report it, and lasts until these count the member
+    /// as reachable again. What members behind a cut believe meanwhile does not matter.
     pub const fn ejections(&self) -> u64 {
         self.ejections
+    }
+
+    /// How many running members count the member on `host` as unreachable or down.
+    pub(crate) fn reporters_of(&self, host: HostIndex) -> usize {
+        self.running.get(&host).and_then(|start| self.counted_unreachable.get(start)).map_or(0, BTreeSet::len)
     }
 
     /// When the last of the [`ejections`](Self::ejections) began.
@@ -254,6 +261,7 @@ impl ReportLog {
             out.extend(observers.remove(&host).then_some(*about));
             !observers.is_empty()
         });
+        self.counted_wrongly.values_mut().for_each(|observers| _ = observers.remove(&host));
         self.reachability_log.log_stop(now, (start, host), &out);
         for loss in self.losses.iter_mut().filter(|loss| loss.last.is_none() && !loss.has_returned) {
             loss.observe(now, host, false);
@@ -331,12 +339,13 @@ impl ReportLog {
         subject_is_healthy: bool,
     ) {
         let Some(&subject) = self.hosts.get(&about) else { return };
-        let observers = self.counted_unreachable.entry(about).or_default();
-        let is_first = observers.is_empty();
-        if !observers.insert(observer) {
+        if !self.counted_unreachable.entry(about).or_default().insert(observer) {
             return;
         }
         self.reachability_log.log_change(now, observer, (about, subject), true);
+        if !is_open {
+            self.reachability_log.mark_last_as_cut_off(about);
+        }
         let accuracy = if self.running.get(&subject) != Some(&about) {
             ReportAccuracy::True
         } else if !is_open {
@@ -346,9 +355,13 @@ impl ReportLog {
         } else {
             ReportAccuracy::False
         };
-        if is_first && matches!(accuracy, ReportAccuracy::Anomalous | ReportAccuracy::False) {
-            self.ejections += 1;
-            self.last_ejection = Some(now);
+        if matches!(accuracy, ReportAccuracy::Anomalous | ReportAccuracy::False) {
+            let observers = self.counted_wrongly.entry(about).or_default();
+            if observers.is_empty() {
+                self.ejections += 1;
+                self.last_ejection = Some(now);
+            }
+            observers.insert(observer);
         }
         match accuracy {
             ReportAccuracy::True => self.downs.right += 1,
@@ -393,6 +406,7 @@ impl ReportLog {
             && self.counted_unreachable.get_mut(&about).is_some_and(|observers| observers.remove(&observer))
         {
             self.reachability_log.log_change(now, observer, (about, subject), false);
+            self.counted_wrongly.entry(about).or_default().remove(&observer);
         }
     }
 

@@ -135,7 +135,7 @@ fn a_longer_interval_notices_an_even_partition_later_and_loses_more_calls() {
     }
     let report = page(&[("x".to_owned(), serde_json::from_value(serde_json::json!(rows)).expect("a result"))]);
     for shown in [sweep::table(&rows), report] {
-        assert!(shown.contains("noticed by all") && shown.matches("fault1").count() >= 3, "{shown}");
+        assert!(shown.contains("noticed by all") && shown.matches("1: partition at 5s").count() >= 3, "{shown}");
     }
 }
 
@@ -154,4 +154,38 @@ fn the_second_fault_counts_from_the_end_of_the_first() {
             );
         }
     }
+}
+
+#[test]
+fn pauses_have_the_same_figures_during_a_partition() {
+    let pauses = "{ at = '10s', every = '12s', times = 5, lasts = '2s', freeze = '3' }";
+    for split in ["", ", { at = '2s', lasts = '70s', split = '15-19' }"] {
+        let figures = run_text(&format!("lasts = '80s'\ntopology.nodes = 20\ntimeline = [{pauses}{split}]")).figures;
+        assert!(figures["ejections"] == 5.0 && figures["held_cleared_after_max_ms"] < 4e3, "{split}: {figures:#?}");
+    }
+}
+
+#[test]
+fn a_crash_makes_views_wrong_until_it_is_known_and_heals_no_sooner() {
+    for at in ["5s", "5100ms"] {
+        let text = format!("lasts = '10s'\ntopology.nodes = 11\ntimeline = [{{ at = '{at}', crash = '3' }}]");
+        let figures = run_text(&text).figures;
+        let (known_ms, each_ms) = (figures["detect_last_max_ms"], figures["wrong_view_node_s"] * 1e3 / 10.0);
+        // Members wait 30 ms for a refutation before they tell their programs.
+        assert!((known_ms - 40.0..known_ms).contains(&each_ms) && figures["heal_ms"] >= known_ms, "{figures:#?}");
+    }
+}
+
+#[test]
+fn the_frames_of_the_chart_agree_with_the_lost_calls_and_the_healing() {
+    let timeline = "[{ at = '2s', lasts = '5300ms', crash = '3' }, { lasts = '3s', cut = { from = '0', to = '1' } }]";
+    let scenario = Scenario::parse(&format!("lasts = '10s'\ntopology.nodes = 6\ntimeline = {timeline}"), "x");
+    let outcome = run(&scenario.expect("it is valid"), 1, RunOptions { records_frames: true, ..RunOptions::default() });
+    let film = outcome.film.expect("it was recorded");
+    let shares = film.lost_calls.expect("it was recorded").shares;
+    let mean = shares.iter().copied().map(f64::from).sum::<f64>() / shares.len() as f64;
+    assert!(mean > 0.0 && (mean - outcome.figures["calls_lost_share"]).abs() < 1e-6, "{mean}");
+    let last_wrong = film.believed.iter().rposition(|hosts| hosts.iter().any(|percent| *percent < 100)).expect("one");
+    let whole_ms = (film.at_s[last_wrong + 1] - film.at_s[0] - 7.3) * 1e3;
+    assert!(whole_ms < outcome.figures["heal_ms"] + 100.0, "{whole_ms}, {:#?}", outcome.figures);
 }

@@ -6,6 +6,7 @@ mod figures;
 mod identity;
 mod library;
 mod measured;
+mod naive_count;
 mod noise;
 mod playground;
 mod promises;

@@ -109,7 +109,7 @@ fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
     assert!(figure(0, "ejections") == 0 && figure(1, "ejections") > 0, "{trials}");
     let later_ms = median_detection_ms(&mut playground);
     assert!(later_ms > sooner_ms, "{later_ms} ms with the longer timeout, and {sooner_ms} ms without");
-    assert_eq!(trials[2]["settings"], json!(PlaySettings::default()));
+    assert_eq!(trials[1]["settings"]["probe_timeout"], PlaySettings::default().probe_timeout);
 }
 
 #[test]
@@ -146,6 +146,25 @@ fn a_short_cut_causes_no_needless_ejection() {
 fn the_rows_stay_when_the_number_of_members_changes() {
     let trials = after(&[PullCable(1), Reset(12)])["trials"].take();
     assert!(trials[0]["members"] == 12 && trials[1]["members"] == 8 && trials[1]["detected_ms"].is_u64(), "{trials}");
+}
+
+#[test]
+fn an_empty_row_pushes_no_other_out_and_a_row_names_its_faults() {
+    let trials = after(&[Loss(5), CutRack(3), Repair, PullCable(1), Reset(12), Reset(8), Reset(12)])["trials"].take();
+    assert_eq!(trials.as_array().map(Vec::len), Some(2), "{trials}");
+    assert!(trials[1]["loss_percent_max"] == 5 && trials[1]["has_had_cut"] == true, "{trials}");
+}
+
+#[test]
+fn the_pauses_of_others_do_not_count_as_the_time_in_which_a_kill_is_known() {
+    let mut playground = Playground::new(24).expect("24 are allowed");
+    try_out(&mut playground, ["450ms", "80ms", "2s", "10s"]);
+    for member in 10..14 {
+        playground.apply(Kill(member)).expect("the command is valid");
+        playground.advance(Duration::from_secs(6));
+        let known_ms = json!(playground.snapshot())["history"][0]["known_after_ms"].as_u64();
+        assert!(known_ms.is_some_and(|ms| ms < 3_500), "{known_ms:?}");
+    }
 }
 
 #[test]

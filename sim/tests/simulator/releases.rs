@@ -34,7 +34,9 @@ fn what_each_release_stored_opens() {
         let page = fs::read_to_string(copy.path().join("tune.html")).unwrap_or_default();
         let advised = captured(r"--tuning (\w+=[\w.]+)", &page);
         found.extend(advised.iter().map(|setting| format!("results: results/tune.json advises {setting}")));
-        let verdicts = captured(r"\((met|NOT MET|not shown), wish: ([^)]+)\)", &page);
+        // The facts of the releases have their word for it.
+        let page = page.replace("not proven", "not shown");
+        let verdicts = captured(r"\((met|NOT MET|not shown), goal: ([^)]+)\)", &page);
         found.extend(verdicts.chunks(2).map(|it| format!("results: results/tune.json has {} {}", it[1], it[0])));
         found.extend(pooled_figures(&copy.path().join("results/sweep.json")));
 

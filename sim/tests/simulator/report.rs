@@ -108,14 +108,14 @@ fn a_heading_does_not_describe_a_cluster_that_the_command_line_has_changed() {
 }
 
 #[test]
-fn the_chart_marks_each_needless_ejection() {
+fn the_chart_marks_each_false_report() {
     let text = "lasts = '20s'\ntopology.nodes = 8\ntimeline = [{ at = '5.1s', lasts = '700ms', freeze = '3' }]";
     let scenario = Scenario::parse(text, "pause").expect("it is valid");
     let outcome = run(&scenario, 1, RunOptions { records_frames: true, ..RunOptions::default() });
     assert_eq!(outcome.figures["ejections"], 1.0);
     let result = serde_json::json!(RunResult::new(text, Vec::new(), &scenario, outcome));
     let report = page(&[("run".to_owned(), serde_json::from_value(result).expect("a result can be read again"))]);
-    assert!(report.contains(">ejection</text>"), "{report}");
+    assert!(report.contains(">false report</text>"), "{report}");
 }
 
 #[test]

@@ -58,11 +58,11 @@ fn a_run_has_an_answer_in_words() {
 fn the_answer_names_the_check_that_failed() {
     let text = format!("{HEAD}[[timeline]]\nstop = \"3\"\n[[expect]]\nfigure = \"ejections\"\nat_most = 0\n");
     let ended = sim(&text, "run s.toml --seeds 2");
-    for words in ["- Held: the run", "Did NOT hold in 2 of 2 seeds: Needless ejections", "--seed 1"] {
+    for words in ["- Held: the run", "Did NOT hold in 2 of 2 seeds: False reports", "--seed 1"] {
         ended.must_be(1, words);
     }
     let impossible = sim(&format!("{text}[[timeline]]\nat = \"1s\"\nstop = \"3\"\n"), "run s.toml");
-    for words in ["Did NOT hold: the run", "Not measured: Needless ejections", "stop needs a running process"] {
+    for words in ["Did NOT hold: the run", "Not measured: False reports", "stop needs a running process"] {
         impossible.must_be(1, words);
     }
 }

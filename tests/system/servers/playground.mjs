@@ -110,6 +110,35 @@ async function outage(page) {
   check(await page.getByLabel('Packet loss').inputValue() === '0', 'after an outage, the menu shows what holds');
 }
 
+async function restartWhileHidden(page) {
+  const setHidden = (value) => page.evaluate((hidden) => {
+    Object.defineProperty(document, 'hidden', { value: hidden, configurable: true });
+  }, value);
+  await press(page, 'Kill rack D', 'killed rack D');
+  await setHidden(true);
+  sim.kill();
+  await once(sim, 'exit');
+  await page.getByRole('button', { name: 'Start again' }).click();
+  await page.getByText('Not started: The simulator does not answer').waitFor();
+  await startSimulator();
+  await setHidden(false);
+  await page.getByText('this is a new cluster').waitFor();
+  check(!await page.getByText('does not answer').count(), 'a restart is named, and ends the notice of the outage');
+}
+
+async function pausesAndRows(page) {
+  await page.getByLabel('Length of a pause').fill('2s');
+  await page.getByLabel('Time between pauses').fill('10s');
+  await page.keyboard.press('Enter');
+  await page.getByText('False reports so far').waitFor();
+  await page.getByLabel('Packet loss').selectOption('5');
+  await press(page, 'Kill the process', 'killed the process');
+  await page.getByLabel('Length of a pause').fill('0s');
+  for (let clicks = 0; clicks < 3; clicks++) await page.getByRole('button', { name: 'Start again' }).dblclick();
+  await page.getByText('All 24 members').waitFor();
+  check(await page.locator('#trials').getByText('with 5 % loss').count() === 1, 'a measured row stays, with its loss');
+}
+
 /** No label of a chart may cover a point, and on a wide screen no table is out of view. */
 async function report(page, name) {
   await page.goto(`file://${REPORTS}/${name}.html`);
@@ -122,8 +151,13 @@ async function report(page, name) {
     return [...svg.querySelectorAll('text')].filter(covers).map((text) => text.textContent);
   }));
   check(!covering.length, `no label of ${name} covers a point: ${covering}`);
-  const widths = await page.locator('table').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().right));
-  check(widths.every((right) => right <= 1280), `the tables of ${name} are in view: ${widths}`);
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ width, height: 800 });
+    const rights = await page.locator('td').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().right));
+    check(rights.every((right) => right <= width), `each cell of ${name} is in view at ${width} px`);
+  }
+  const text = await page.locator('main').innerText();
+  check(!/wish|not shown|needless|\b1 ejections/i.test(text), `${name} has the words of the manual`);
 }
 
 let sim;
@@ -150,7 +184,18 @@ try {
   const isRefusal = problems.length === 1 && String(problems[0]).includes('status of 400');
   check(isRefusal, `there is no external request and no other error: ${problems}`);
   await outage(page);
-  for (const name of ['runs', 'sweep', 'tune']) await report(page, name);
+  await restartWhileHidden(page);
+  await pausesAndRows(page);
+  await report(page, 'runs');
+  check(await page.locator('svg text', { hasText: 'lost calls' }).count() === 2, 'the charts show the lost calls');
+  const differences = await page.locator('details', { hasText: 'Settings that differ' }).innerText();
+  check(!differences.includes('expect.'), 'only what was changed differs');
+  await report(page, 'sweep');
+  check(await page.locator('svg text', { hasText: /^\d+ bytes\/s$/ }).count() > 1, 'the axes have units');
+  await report(page, 'conflict');
+  check(!await page.locator('.chosen').count(), 'no point is green unless every goal is met');
+  await report(page, 'tune');
+  check(await page.locator('svg text', { hasText: 'false reports, per month' }).count() === 1, "an axis has its goal's unit");
   await page.getByRole('heading', { name: 'By machine_pause' }).waitFor();
   check(await page.locator('svg text', { hasText: 'in use' }).count() === 3, 'each plot has the settings in use');
 } finally {

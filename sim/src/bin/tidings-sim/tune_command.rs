@@ -17,7 +17,7 @@ use tidings_sim::{html, text_file};
 use crate::{CommandFailure, output_files, warn_of_settings};
 
 const WORLD: &str = "Your cluster";
-const WISHES: &str = "Your wishes";
+const WISHES: &str = "Your goals";
 const IN_USE: &str = "The settings in use";
 const SEARCH: &str = "The search";
 
@@ -55,7 +55,7 @@ pub(crate) struct TuneArgs {
     /// Time within which every member must notice 95 of 100 partitions into two halves
     #[arg(long, value_name = "TIME", help_heading = WISHES)]
     partition_p95: Option<Span>,
-    /// How often a running member may be taken out, in the whole cluster, such as 2/hour or 1/day
+    /// How often a false report may take out a running member, in the whole cluster, such as 2/hour or 1/day
     #[arg(long, default_value = "1/month", value_name = "RATE", help_heading = WISHES)]
     ejections: EjectionRate,
     /// The same as --ejections N/month
@@ -64,8 +64,8 @@ pub(crate) struct TuneArgs {
     /// Maximum mean traffic that each member may send, in whole packets with their headers
     #[arg(long, default_value = "20kbit/s", value_name = "RATE", help_heading = WISHES)]
     budget: Rate,
-    /// Which wishes to keep if they conflict, the most important first, such as detection,ejections,traffic
-    #[arg(long, value_name = "WISHES", help_heading = WISHES)]
+    /// Which goals to keep if they conflict, the most important first, such as detection,ejections,traffic
+    #[arg(long, value_name = "GOALS", help_heading = WISHES)]
     rank: Option<WishRanking>,
     /// The profile that the members use today: lan, wan or local [default: lan]
     #[arg(long, value_name = "NETWORK", help_heading = IN_USE)]
@@ -86,7 +86,7 @@ pub(crate) struct TuneArgs {
     #[arg(long, default_value_t = TuneQuestion::CANDIDATES, help_heading = SEARCH)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..))]
     candidates: u16,
-    /// How thoroughly the ejections and the traffic of the answer are confirmed. Twice as many prove half the rate.
+    /// How thoroughly the false reports and the traffic of the answer are confirmed. Twice as many prove half the rate.
     #[arg(long, default_value_t = TuneQuestion::SEEDS, help_heading = SEARCH)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..))]
     seeds: u16,

@@ -55,16 +55,20 @@ function sendSettings(event) {
   const settings = Object.fromEntries(new FormData($('settings')));
   write($('refusal'), '');
   queue = queue.then(() => exchange(settings, 'settings')).then(receive)
-    .catch((error) => write($('refusal'), `Not started: ${error.message}`));
+    .catch((error) => {
+      hasFailed = Boolean(error.cause);
+      write($('refusal'), `Not started: ${error.message}`);
+    });
 }
 
 function receive(next) {
   const withoutTime = (one) => JSON.stringify({ ...one, now_ms: 0 });
   const hasChanged = withoutTime(next) !== withoutTime(snapshot);
-  if (hasFailed) {
-    for (const menu of document.querySelectorAll('select')) delete menu.dataset.shown;
-    if (next.now_ms < snapshot?.now_ms) write($('notice'), 'The simulator was restarted, so this is a new cluster.');
-  } else if (next.history.length) write($('notice'), '');
+  const isRestarted = snapshot && next.process !== snapshot.process;
+  if (hasFailed || isRestarted) for (const menu of document.querySelectorAll('select')) delete menu.dataset.shown;
+  if (hasFailed) write($('refusal'), '');
+  if (isRestarted) write($('notice'), 'The simulator was restarted, so this is a new cluster.');
+  else if (next.history.length) write($('notice'), '');
   const isOutdated = hasChanged || hasFailed;
   [snapshot, hasFailed] = [next, false];
   write($('error'), '');
@@ -97,7 +101,7 @@ function buildRacks() {
 
 function headline() {
   const { members, history: [last], trials: [trial] } = snapshot;
-  if (!last && trial.pauses) return `Needless ejections so far: ${trial.ejections}. Try to pull a cable.`;
+  if (!last && trial.pauses) return `False reports so far: ${trial.ejections}. Try to pull a cable.`;
   if (!last) return `All ${members.length} members know each other. Try to kill a rack.`;
   if (!members.some(isOnline)) return 'No member is left on the network.';
   const isWaiting = last.known_after_ms === null && last.command.loss === undefined;
@@ -143,6 +147,7 @@ function drawRackButtons(name, rack) {
   else offer(power, { restart_rack: rack }, 'Restart');
   if (isCut(rack)) offer(uplink, { connect_rack: rack }, 'Connect');
   else offer(uplink, { cut_rack: rack }, 'Cut off');
+  for (const button of [power, uplink]) button.ariaLabel = `${button.textContent} rack ${name}`;
 }
 
 function drawControls() {
@@ -172,10 +177,12 @@ function trialRow({ settings, ...figures }, index) {
   const measured = (ms) => (ms === null ? 'not measured' : exactSeconds(ms));
   const estimate = `estimate: ${exactSeconds(figures.estimated_detection_ms)}`;
   const rack = figures.rack_detected_ms === null ? '' : `; a whole rack: ${measured(figures.rack_detected_ms)}`;
+  const faults = [figures.loss_percent_max && `${figures.loss_percent_max} % loss`, figures.has_had_cut && 'a cut'];
+  const during = faults.some(Boolean) ? `with ${faults.filter(Boolean).join(' and ')}` : '';
   const cells = [
     [`${settings.probe_interval}, ${settings.probe_timeout}`, `${index ? 'earlier' : 'now'}, ${figures.members} members`],
     settings.pause === '0s' ? ['none', ''] : [figures.pauses, `${settings.pause} every ${settings.pause_every}`],
-    [figures.ejections, ''],
+    [figures.ejections, during],
     [measured(figures.detected_ms), estimate + rack],
     [figures.estimated_packets_per_s.toFixed(1), 'estimate'],
   ];

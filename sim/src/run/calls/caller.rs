@@ -146,7 +146,8 @@ impl CallingMember {
 
     /// Counts the calls until `now`. They are spread evenly over the highest tier that has a member.
     fn count_calls(&mut self, now: Time, totals: &mut CallTotals) {
-        let seconds = now.min(totals.end()).since(self.counted_until).as_secs_f64();
+        let during = self.counted_until..now.min(totals.end());
+        let seconds = during.end.since(during.start).as_secs_f64();
         self.counted_until = self.counted_until.max(now);
         // The only member of a cluster has no route.
         if !self.is_calling || self.routes.is_empty() || seconds == 0.0 {
@@ -155,10 +156,10 @@ impl CallingMember {
         totals.add_calls(seconds);
         let is_avoidable = self.working > 0;
         let Some(tier) = self.tiers.values().rfind(|tier| tier.all > 0) else {
-            return totals.add_lost(self.last_fault, seconds, is_avoidable);
+            return totals.add_lost(self.last_fault, during, 1.0, is_avoidable);
         };
         for (fault, broken) in &tier.broken {
-            totals.add_lost(*fault, seconds * *broken as f64 / tier.all as f64, is_avoidable);
+            totals.add_lost(*fault, during.clone(), *broken as f64 / tier.all as f64, is_avoidable);
         }
     }
 

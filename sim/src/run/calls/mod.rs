@@ -55,7 +55,7 @@ impl CallMeter {
             hosts: Vec::new(),
             callers: Vec::new(),
             causes: OutageCauses::default(),
-            totals: CallTotals::until(end),
+            totals: CallTotals::between(world.now(), end),
         };
         meter.update(world, None);
         meter

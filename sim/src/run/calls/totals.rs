@@ -1,16 +1,24 @@
 //! Sums up the calls and the reaction times of all callers, in all and for each fault.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use tidings_core::time::Time;
 
 use crate::figures::fault_figures::{FaultFigure, FaultNumber};
+use crate::run::frames::LostCallShares;
 use crate::run::metrics::{RunMetrics, ms};
+
+/// The resolution of the lost calls in the chart.
+const TIMELINE_PARTS: usize = 250;
 
 /// Calls are counted in seconds of one caller.
 pub(in crate::run) struct CallTotals {
+    begin: Time,
     end: Time,
+    /// The lost calls in each of [`TIMELINE_PARTS`].
+    lost_in_part_s: Vec<f64>,
     calls_s: f64,
     lost: LostCalls,
     faults: BTreeMap<FaultNumber, FaultTotals>,
@@ -43,8 +51,9 @@ struct ReactionTimes {
 }
 
 impl CallTotals {
-    pub(super) fn until(end: Time) -> Self {
-        Self { end, calls_s: 0.0, lost: LostCalls::default(), faults: BTreeMap::new() }
+    pub(super) fn between(begin: Time, end: Time) -> Self {
+        let lost_in_part_s = vec![0.0; TIMELINE_PARTS];
+        Self { begin, end, lost_in_part_s, calls_s: 0.0, lost: LostCalls::default(), faults: BTreeMap::new() }
     }
 
     /// No call counts after this time.
@@ -56,7 +65,14 @@ impl CallTotals {
         self.calls_s += seconds;
     }
 
-    pub(super) fn add_lost(&mut self, fault: Option<FaultNumber>, seconds: f64, is_avoidable: bool) {
+    /// A caller has lost this `share` of its calls `during` a time.
+    pub(super) fn add_lost(&mut self, fault: Option<FaultNumber>, during: Range<Time>, share: f64, is_avoidable: bool) {
+        let part_s = self.end.since(self.begin).as_secs_f64() / TIMELINE_PARTS as f64;
+        let [from, to] = [during.start, during.end].map(|at| at.since(self.begin).as_secs_f64() / part_s);
+        for (part, lost_s) in self.lost_in_part_s.iter_mut().enumerate().take(to.ceil() as usize).skip(from as usize) {
+            *lost_s += (to.min(part as f64 + 1.0) - from.max(part as f64)) * part_s * share;
+        }
+        let seconds = during.end.since(during.start).as_secs_f64() * share;
         self.lost.add(seconds, is_avoidable);
         if let Some(fault) = fault {
             self.faults.entry(fault).or_default().lost.add(seconds, is_avoidable);
@@ -81,6 +97,13 @@ impl CallTotals {
             fault.healed.slowest = fault.healed.slowest.map(|slowest| slowest.max(took));
         }
         took
+    }
+
+    /// Each share is of the mean number of calls.
+    pub(in crate::run) fn lost_by_time(&self) -> LostCallShares {
+        let calls_in_part_s = (self.calls_s / TIMELINE_PARTS as f64).max(f64::MIN_POSITIVE);
+        let shares = self.lost_in_part_s.iter().map(|lost_s| (lost_s / calls_in_part_s).min(1.0) as f32);
+        LostCallShares { lasts_s: self.end.since(self.begin).as_secs_f64(), shares: shares.collect() }
     }
 
     pub(in crate::run) fn record(&self, metrics: &mut RunMetrics) {

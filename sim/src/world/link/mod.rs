@@ -241,13 +241,15 @@ pub struct NetworkLinks {
 struct ForcedLosses {
     host: usize,
     left: u32,
-    has_begun: bool,
+    /// Whether packets to the host count too, and whether they will after the first loss.
+    takes_received: bool,
+    is_both_ways: bool,
 }
 
 impl ForcedLosses {
     fn take(&mut self, from: usize, to: usize) -> bool {
-        let is_lost = self.left > 0 && (from == self.host || (to == self.host && self.has_begun));
-        self.has_begun |= is_lost;
+        let is_lost = self.left > 0 && (from == self.host || (to == self.host && self.takes_received));
+        self.takes_received |= is_lost && self.is_both_ways;
         self.left -= u32::from(is_lost);
         is_lost
     }
@@ -465,7 +467,16 @@ impl NetworkLinks {
 
     /// Loses the next `count` packets from or to `host`, beginning with one that it sends.
     pub(crate) const fn lose_next(&mut self, host: usize, count: u32) {
-        self.forced = ForcedLosses { host, left: count, has_begun: false };
+        self.forced = ForcedLosses { host, left: count, takes_received: false, is_both_ways: true };
+    }
+
+    /// Loses the next `count` packets from `host`.
+    pub(crate) const fn lose_next_sent(&mut self, host: usize, count: u32) {
+        self.forced = ForcedLosses { host, left: count, takes_received: false, is_both_ways: false };
+    }
+
+    pub(crate) const fn has_forced_losses_left(&self) -> bool {
+        self.forced.left > 0
     }
 
     /// Decides what becomes of a datagram of `size` bytes sent at `now`.
