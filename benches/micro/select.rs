@@ -85,7 +85,7 @@ fn replicas(criterion: &mut Criterion) {
     let mut view = view_of(1, 100);
     for worker in 0..100 {
         let before = instance(0, worker, 1);
-        let zoned = Instance::clone(&before).with_zone(&format!("zone-{}", worker % 3));
+        let zoned = Instance::clone(&before).with_zone(format!("zone-{}", worker % 3));
         let instance = Arc::new(zoned.with_meta(Instance::WORKER, r#"{"replicas":3}"#));
         view.apply(&Event::ServiceChanged { owner: NodeId(worker), before, instance });
     }

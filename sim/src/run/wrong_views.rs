@@ -94,7 +94,7 @@ impl WrongViewMeter {
         };
         let mut members = vec![None; world.host_count()];
         for side in sides {
-            let peers = side.iter().filter_map(|host| world.node(*host)).map(|node| node.peer());
+            let peers = side.iter().filter_map(|host| Some(world.node(*host)?.peer()));
             let sum = peers.fold(0, |sum: u64, peer| sum.wrapping_add(fingerprint_of(&peer, 0)));
             side.into_iter().for_each(|host| members[host] = WatchedMember::on(host, sum, world));
         }

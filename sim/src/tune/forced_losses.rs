@@ -46,6 +46,9 @@ const ROUND_TRIPS_PER_PROBE: f64 = 2.0;
 /// The first forced loss hits a heartbeat in more than one of this many trials. In the others it may be wasted.
 const TRIALS_PER_HIT: f64 = 2.0;
 
+/// If more probes fail, losses that are not in a row cause false reports around pauses, and the limit is too low.
+const FAILING_WITH_PAUSES_MAX: f64 = 0.25;
+
 /// The least time between two trials.
 const APART_MIN: Duration = Duration::from_secs(2);
 
@@ -81,12 +84,13 @@ pub(super) enum LossOccasion<'a> {
 
 impl LossOccasion<'_> {
     /// A pause that is not waited out needs no loss to cause a false report.
-    fn needs_losses(self, scenario: &Scenario) -> bool {
+    fn has_limit(self, scenario: &Scenario, failing: f64) -> bool {
         let Self::Pause(step, _) = self else { return true };
         let settings = scenario.tuning.tuning().detector;
         let of_process = if step.stop.is_some() { settings.process_pause } else { Duration::ZERO };
         let is_waited_out = step.lasts.is_some_and(|lasts| lasts.0 <= settings.machine_pause.max(of_process));
-        is_waited_out && step.paused().is_some() && paused_at_random(step) == Some(1)
+        let is_alone = step.paused().is_some() && paused_at_random(step) == Some(1);
+        is_waited_out && is_alone && failing <= FAILING_WITH_PAUSES_MAX
     }
 
     /// The figures if no trial has a false report.
@@ -119,15 +123,22 @@ impl LossOccasion<'_> {
 pub(super) fn measure(
     scenario: &Scenario,
     occasion: LossOccasion<'_>,
+    paused_share: f64,
     wish: f64,
     seed: u64,
 ) -> Result<Option<ForcedLossFigures>, String> {
-    let Some(failing) = failing_share(scenario, seed).filter(|_| occasion.needs_losses(scenario)) else {
-        return Ok(None);
-    };
+    // A paused helper fails a probe as a lost packet does.
+    let failing = failing_share(scenario, seed).map(|lost| lost + paused_share);
+    let Some(failing) = failing.filter(|failing| occasion.has_limit(scenario, *failing)) else { return Ok(None) };
     let mut all = (LOSSES_MIN..=LOSSES_MAX).map(|losses| occasion.without_ejections(failing, losses));
     let planned = all.find(|figures| figures.ejections_below() <= Some(wish.max(WISH_MIN) * SHARE_OF_WISH));
     planned.map(|planned| occasion.run(scenario, planned, seed)).transpose()
+}
+
+/// The share of the members that are paused at a random moment.
+pub(super) fn paused_share(scenario: &Scenario) -> f64 {
+    let paused = |step: &Step| Some(paused_at_random(step)? as f64 * step.lasts?.0.div_duration_f64(step.every?.0));
+    scenario.timeline.iter().filter_map(|step| paused(step.get_ref())).sum::<f64>() / scenario.topology.nodes as f64
 }
 
 /// An upper limit for the share of probes whose answer is lost or late.
@@ -172,11 +183,12 @@ mod tests {
     #[test]
     fn the_default_settings_eject_less_than_once_a_month_unless_losses_come_in_bursts() {
         let mut lossy = scenario(10, "1%", "");
-        let figures =
-            measure(&lossy, LossOccasion::Packet(30.0), 1.0, 1).expect("it runs").expect("the losses are independent");
+        let figures = measure(&lossy, LossOccasion::Packet(30.0), 0.0, 1.0, 1)
+            .expect("it runs")
+            .expect("the losses are independent");
         assert!(figures.ejections_below().is_some_and(|limit| limit <= 0.1), "{figures:?}");
         lossy.topology.network = crate::world::link::Preset::Mobile;
-        assert!(measure(&lossy, LossOccasion::Packet(30.0), 1.0, 1).expect("it runs").is_none());
+        assert!(measure(&lossy, LossOccasion::Packet(30.0), 0.0, 1.0, 1).expect("it runs").is_none());
     }
 
     /// Prints each rate by brute force beside the lowest limit that any number of forced losses gives.
@@ -222,7 +234,7 @@ mod tests {
             ("stop", "process_pause = '1200ms'"),
             ("stop", "process_pause = '2200ms'"),
         ];
-        let cases = ["1%", "3%", "10%"].into_iter().flat_map(|loss| waits.map(|wait| (loss, wait)));
+        let cases = ["1%", "3%", "6%", "10%"].into_iter().flat_map(|loss| waits.map(|wait| (loss, wait)));
         let cases: Vec<_> = cases.flat_map(|case| [0, 3, 5].map(|count| (case, &weakest[..count]))).collect();
         let check = |&((loss, (kind, tuning)), without): &((&str, (&str, &str)), &[_])| {
             let mut calm = scenario(8, loss, tuning);
@@ -236,8 +248,8 @@ mod tests {
             let failing = failing_share(&calm, 1).expect("the losses are independent");
             let lowest = |occasion: LossOccasion<'_>| {
                 let run = |losses| occasion.run(&calm, occasion.without_ejections(failing, losses), 1);
-                let limits = (LOSSES_MIN..=LOSSES_MAX).filter_map(|losses| run(losses).unwrap().ejections_below());
-                limits.fold(f64::INFINITY, f64::min)
+                let counts = (LOSSES_MIN..=LOSSES_MAX).filter(|_| occasion.has_limit(&calm, failing));
+                counts.filter_map(|losses| run(losses).unwrap().ejections_below()).fold(f64::INFINITY, f64::min)
             };
             let packets = LossOccasion::Packet(life.traffic.packets_per_s * 8.0);
             let limit = lowest(LossOccasion::Pause(step[0].get_ref(), 1.0)) + lowest(packets);

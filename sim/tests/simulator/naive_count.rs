@@ -27,7 +27,7 @@ fn random_scenario(seed: u64) -> Scenario {
         format!("{{ at = '{}ms', every = '6s', times = 2, lasts = '2s', freeze = '{}' }}", at(), hosts[2]),
         format!("{{ at = '{}ms', lasts = '{}ms', stop = '{}' }}", at(), at() / 5, hosts[3]),
     ];
-    if seed % 3 > 0 {
+    if !seed.is_multiple_of(3) {
         steps.push(format!("{{ at = '{}ms', lasts = '14s', split = '{FIRST_SPLIT_OFF}-11' }}", at()));
     }
     let text = format!("lasts = '{LASTS_S}s'\ntopology.nodes = {HOSTS}\ntimeline = [{}]", steps.join(", "));

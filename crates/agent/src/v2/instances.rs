@@ -200,7 +200,7 @@ pub struct KeyOwnerJson {
     /// The workers that will hold the key after a handover.
     #[serde(default)]
     pub receivers: Vec<InstanceJson>,
-    /// How many further holders or receivers are silent, and keep their place during the grace.
+    /// How many further workers of the key are silent, and keep their place during the grace.
     #[serde(default)]
     pub away: usize,
 }

@@ -53,8 +53,8 @@ pub(super) async fn owner(
         service: Arc::clone(service.name()),
         key: key.to_owned(),
         owner: json::instance_json(&api.http, owner),
-        holders: holders.iter().map(|one| json::instance_json(&api.http, one)).collect(),
-        receivers: receivers.iter().map(|one| json::instance_json(&api.http, one)).collect(),
+        holders: holders.iter().map(|one| json::instance_json(&api.http, *one)).collect(),
+        receivers: receivers.iter().map(|one| json::instance_json(&api.http, *one)).collect(),
         away: replicas.away,
     }))
 }

@@ -71,8 +71,8 @@ enum SimCommand {
     ///
     /// Example: tidings-sim tune --nodes 200 --zones 3 --rtt 2ms --loss 0.5% --pauses 400ms/100s
     ///
-    /// The answer is confirmed with further seeds. Each wish is met, not met, or not shown. Exit code 0: the answer
-    /// misses no wish. 1: there is no such answer; the output says which wishes conflict.
+    /// The answer is confirmed with further seeds. Each goal is met, not met, or not proven. Exit code 0: the answer
+    /// misses no goal. 1: there is no such answer; the output says which goals conflict.
     Tune(Box<tune_command::TuneArgs>),
     /// Compare the times and the traffic in the library's scenarios with `sim/baseline.txt`.
     ///

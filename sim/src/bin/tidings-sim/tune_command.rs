@@ -93,7 +93,7 @@ pub(crate) struct TuneArgs {
     /// The first seed
     #[arg(long, default_value_t = 1, help_heading = SEARCH)]
     from: u64,
-    /// After this time no further run begins, and the answer uses what was measured by then
+    /// After this time the search ends, and the answer uses what was measured by then
     #[arg(long, default_value = "5m", value_name = "TIME", help_heading = SEARCH)]
     time_max: Span,
 }

@@ -30,7 +30,7 @@ pub struct KeyChanges<K> {
     /// Keys that no longer belong to this member, and incoming ones that it will not gain after all. Stop their jobs
     /// first, then start those of the gained keys.
     pub lost: Vec<K>,
-    /// Keys that this member will gain after a [handover](super::KeyWatch::with_handover). Writers include it from now
+    /// Keys that this member may gain after a [handover](super::KeyWatch::with_handover). Writers include it from now
     /// on, so accept their writes, and fetch the data.
     pub incoming: Vec<K>,
     /// The fence of the instances that caused this change; see [`Shards::fence`].
@@ -44,7 +44,7 @@ pub struct KeyChanges<K> {
     pub went_to: BTreeMap<K, ServiceInstance>,
     /// Whether other workers had given this member's keys away, for example while it was frozen. It may have missed
     /// writes to all keys that it has. It is reported about a second after the return, and only to workers with a
-    /// grace, replicas or a handover.
+    /// grace, a majority, replicas or a handover.
     pub was_out: bool,
     /// With a handover: whether the instance is starting, and all its incoming keys have been reported.
     pub is_starting: bool,
@@ -89,7 +89,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> OwnedKeys<K> {
     /// Divides the keys among the current instances, and returns what changed for this member.
     pub(crate) fn update(&mut self, shards: &Shards) -> KeyChanges<K> {
         let held: BTreeSet<K> = self.keys.iter().filter(|key| self.is_own(shards, key)).cloned().collect();
-        let receives = |key: &&K| shards.placement.receivers(hash(*key)).any(|seat| self.is_own_seat(seat));
+        let receives = |key: &&K| shards.placement.receivers(hash(*key)).into_iter().any(|seat| self.is_own_seat(seat));
         let incoming: BTreeSet<K> = self.keys.difference(&held).filter(receives).cloned().collect();
         let before = self.shards.replace(shards.clone());
         self.fence = shards.fence();

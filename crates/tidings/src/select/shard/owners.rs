@@ -24,9 +24,9 @@ pub fn owner_of<'s>(service: &'s Service, key: &[u8]) -> Option<&'s ServiceInsta
 pub struct Replicas {
     /// The workers that hold the key and answer, in an order that all callers share. Read from these. Never empty.
     pub holders: Vec<ServiceInstance>,
-    /// The workers that will hold the key after a [handover](super::KeyWatch::with_handover). Write to these too.
+    /// The workers that may hold the key after a [handover](super::KeyWatch::with_handover). Write to these too.
     pub receivers: Vec<ServiceInstance>,
-    /// How many further holders or receivers are silent, and keep their place during the grace.
+    /// How many further workers of the key are silent, and keep their place during the grace.
     pub away: usize,
 }
 
@@ -79,6 +79,10 @@ impl KeyOwners {
         let workers: Vec<_> = service.all().iter().filter(|one| selector.mismatch(one).is_none()).collect();
         let is_silent = |one: &&ServiceInstance| is_absent(one) && one.member.state != MemberState::Down;
         let silent: Vec<_> = workers.iter().copied().filter(is_silent).collect();
+        let draining = workers.iter().filter(|one| is_absent(one) && !one.instance.status.is_serving());
+        let draining: BTreeSet<_> = draining.map(|one| Bidder::new(one, Phase::Draining)).collect();
+        let in_its_phase =
+            |bidder: &Bidder| *draining.get(&Bidder { phase: Phase::Draining, ..*bidder }).unwrap_or(bidder);
         let reached_count = count_workers(&workers, is_reached);
         let seated: Vec<_> = workers.iter().filter_map(|one| Some((Bidder::new(one, phase_of(one)?), *one))).collect();
 
@@ -92,7 +96,7 @@ impl KeyOwners {
         let by_index: BTreeMap<_, _> = indexes.into_iter().map(|(opinion, index)| (index, opinion)).collect();
         let opinions = by_index.into_values().map(|opinion| {
             let answering = seated.iter().map(|(bidder, one)| (*bidder, Some(ServiceInstance::clone(one))));
-            let seats = answering.chain(opinion.awaited.iter().map(|bidder| (*bidder, None)));
+            let seats = answering.chain(opinion.awaited.iter().map(|bidder| (in_its_phase(bidder), None)));
             let placement = Placement::new(seats, opinion.replicas);
             (opinion, placement)
         });
@@ -129,7 +133,7 @@ impl KeyOwners {
             None => away.push(bidder.hash),
         };
         placement.holders(key).for_each(|seat| sort_in(seat, &mut found.holders));
-        placement.receivers(key).for_each(|seat| sort_in(seat, &mut found.receivers));
+        placement.receivers(key).into_iter().for_each(|seat| sort_in(seat, &mut found.receivers));
         // A worker that has restarted within its grace receives the keys of its earlier start.
         away.retain(|hash| found.receivers.iter().all(|one| Bidder::new(one, Phase::Starting).hash != *hash));
         found.away = away.len();

@@ -71,44 +71,68 @@ impl<T> Placement<T> {
         self.replicas_among(key, |seat| seat.0.phase != Phase::Starting)
     }
 
-    /// The seats that become holders of a key when all handovers have ended.
-    pub(super) fn receivers(&self, key: u64) -> impl Iterator<Item = &Seat<T>> {
-        let future = self.has_handover.then(|| self.replicas_among(key, |seat| seat.0.phase != Phase::Draining));
-        future.into_iter().flatten().filter(move |seat| !self.holders(key).any(|holder| std::ptr::eq(holder, *seat)))
+    /// The seats that become holders of a key when some or all handovers have ended, in whichever order. A seat only
+    /// gains by the absence of another, so it is enough to try each beside the serving ones alone.
+    pub(super) fn receivers(&self, key: u64) -> Vec<&Seat<T>> {
+        if !self.has_handover {
+            return Vec::new();
+        }
+        let serving: Vec<_> = self.replicas_among(key, |seat| seat.0.phase == Phase::Serving).collect();
+        let would_hold = |seat: &&Seat<T>| {
+            let rivals = std::iter::once(*seat).chain(serving.iter().copied());
+            choose(rivals, self.replicas, key, |_| true).any(|chosen| std::ptr::eq(chosen, *seat))
+        };
+        let in_handover = self.seats.iter().filter(|seat| seat.0.phase != Phase::Serving);
+        let mut future: Vec<_> = in_handover.filter(would_hold).chain(serving.iter().copied()).collect();
+        self.holders(key).for_each(|holder| future.retain(|seat| !std::ptr::eq(holder, *seat)));
+        future
     }
 
-    /// Each replica goes to the lowest bid in the zones that have the fewest replicas so far. That orders the workers
-    /// by their rank within their zone, and then by their bid. A worker that comes or goes shifts only the ranks of its
-    /// own zone, each by one, and so replaces at most one replica.
     pub(super) fn replicas_among(
         &self,
         key: u64,
         takes_part: impl Fn(&Seat<T>) -> bool,
     ) -> impl Iterator<Item = &Seat<T>> {
-        let mut chosen = [(0, 0); REPLICAS_MAX];
-        (0..self.replicas).map_while(move |count| {
-            let earlier = &chosen[..count];
-            let is_free = |bidder: &Bidder| earlier.iter().all(|(worker, _)| *worker != bidder.worker);
-            let in_zone = |bidder: &Bidder| earlier.iter().filter(|(_, zone)| *zone == bidder.zone).count();
-            let has_rank = |seat: &Seat<T>, rank| in_zone(&seat.0) == rank && is_free(&seat.0) && takes_part(seat);
-            let seat = (0..=count).find_map(|rank| self.lowest_bid(key, |seat| has_rank(seat, rank)))?;
-            chosen[count] = (seat.0.worker, seat.0.zone);
-            Some(seat)
-        })
+        choose(self.seats.iter(), self.replicas, key, takes_part)
     }
+}
 
-    /// Of equal bids the first one wins.
-    fn lowest_bid(&self, key: u64, takes_part: impl Fn(&Seat<T>) -> bool) -> Option<&Seat<T>> {
-        let (mut best, mut lowest) = (None, f64::INFINITY);
-        for seat @ (bidder, _) in &self.seats {
-            if let Some(bid) = bid_below(lowest, key, bidder.hash, bidder.weight.into())
-                && takes_part(seat)
-            {
-                (best, lowest) = (Some(seat), bid);
-            }
+/// Each replica goes to the lowest bid in the zones that have the fewest replicas so far. That orders the workers by
+/// their rank within their zone, and then by their bid. A worker that comes or goes shifts only the ranks of its own
+/// zone, each by one, and so replaces at most one replica.
+fn choose<'s, T: 's>(
+    seats: impl Iterator<Item = &'s Seat<T>> + Clone,
+    replicas: usize,
+    key: u64,
+    takes_part: impl Fn(&Seat<T>) -> bool,
+) -> impl Iterator<Item = &'s Seat<T>> {
+    let mut chosen = [(0, 0); REPLICAS_MAX];
+    (0..replicas).map_while(move |count| {
+        let earlier = &chosen[..count];
+        let is_free = |bidder: &Bidder| earlier.iter().all(|(worker, _)| *worker != bidder.worker);
+        let in_zone = |bidder: &Bidder| earlier.iter().filter(|(_, zone)| *zone == bidder.zone).count();
+        let has_rank = |seat: &Seat<T>, rank| in_zone(&seat.0) == rank && is_free(&seat.0) && takes_part(seat);
+        let seat = (0..=count).find_map(|rank| lowest_bid(seats.clone(), key, |seat| has_rank(seat, rank)))?;
+        chosen[count] = (seat.0.worker, seat.0.zone);
+        Some(seat)
+    })
+}
+
+/// Of equal bids the first one wins.
+fn lowest_bid<'s, T>(
+    seats: impl Iterator<Item = &'s Seat<T>>,
+    key: u64,
+    takes_part: impl Fn(&Seat<T>) -> bool,
+) -> Option<&'s Seat<T>> {
+    let (mut best, mut lowest) = (None, f64::INFINITY);
+    for seat @ (bidder, _) in seats {
+        if let Some(bid) = bid_below(lowest, key, bidder.hash, bidder.weight.into())
+            && takes_part(seat)
+        {
+            (best, lowest) = (Some(seat), bid);
         }
-        best
     }
+    best
 }
 
 #[cfg(test)]
@@ -166,6 +190,28 @@ mod tests {
                 assert!(with.difference(&without).all(|one| one == gone));
                 assert!(without.difference(&with).count() <= usize::from(with.contains(gone)));
             }
+        }
+
+        #[test]
+        fn the_receivers_are_the_workers_that_some_order_of_the_handovers_makes_holders(
+            mut fleet in fleets(),
+            phases in prop::collection::vec(prop::sample::select(&[Phase::Starting, Phase::Draining]), 0..6),
+            count in 1..4_usize,
+            key: u64,
+        ) {
+            fleet.iter_mut().zip(&phases).for_each(|(one, phase)| one.phase = *phase);
+            let holders_after = |ended: usize| {
+                let holds = |(at, one): &(usize, &Bidder)| match one.phase {
+                    Phase::Serving => true,
+                    phase => (ended >> at & 1 == 1) == (phase == Phase::Starting),
+                };
+                let rest = fleet.iter().enumerate().filter(holds);
+                let rest: Vec<_> = rest.map(|(_, one)| Bidder { phase: Phase::Serving, ..*one }).collect();
+                holders(&rest, count, key).into_iter().map(|one| one.worker).collect::<BTreeSet<_>>()
+            };
+            let ever: BTreeSet<_> = (0..1 << phases.len()).flat_map(holders_after).collect();
+            let receivers = placement(&fleet, count).receivers(key).iter().map(|seat| seat.0.worker).collect();
+            assert_eq!(&ever - &holders_after(0), receivers);
         }
 
         #[test]

@@ -59,7 +59,7 @@ pub(super) struct OwnershipRules {
     returns: SeenReturns,
 }
 
-/// An instance that served until its member fell silent.
+/// An instance that held keys until its member fell silent.
 #[derive(Debug)]
 struct Absence {
     seat: Seat<ShardInstance>,
@@ -70,7 +70,8 @@ struct Absence {
 
 impl Absence {
     fn of(one: &ServiceInstance, grace_ends: Time) -> Self {
-        Self { seat: seat(one, Phase::Serving), grace_ends, return_spreads_until: Time::ZERO }
+        let phase = if one.instance.status.is_serving() { Phase::Serving } else { Phase::Draining };
+        Self { seat: seat(one, phase), grace_ends, return_spreads_until: Time::ZERO }
     }
 
     fn ends(&self) -> Time {
@@ -113,7 +114,7 @@ impl OwnershipRules {
     /// Whether the workers tell each other of their returns. Plain workers do not: there may be thousands of them, and
     /// each would publish a change for each return.
     pub(super) fn tracks_returns(&self) -> bool {
-        !self.grace.is_zero() || self.replicas.is_some() || self.has_handover
+        !self.grace.is_zero() || self.stated_workers.is_some() || self.replicas.is_some() || self.has_handover
     }
 
     /// The instances that have a [phase](phase_of), and those within their grace time, if this worker may own keys.
@@ -289,7 +290,10 @@ pub(super) fn phase_of(one: &ServiceInstance) -> Option<Phase> {
     }
 }
 
-/// Whether the instance is gone without notice. One that drains or fails its check has given up its keys itself.
+/// Whether the instance is gone without notice while it held keys. One that fails its check, or drains without a
+/// handover, has given them up itself.
 pub(super) fn is_absent(one: &ServiceInstance) -> bool {
-    one.instance.status.is_serving() && !is_reached(one) && one.member.state != MemberState::Left
+    let status = &one.instance.status;
+    let hands_over = || *status == InstanceStatus::Draining && WorkerNotice::of(one).is_some_and(|it| it.hands_over);
+    !is_reached(one) && one.member.state != MemberState::Left && (status.is_serving() || hands_over())
 }

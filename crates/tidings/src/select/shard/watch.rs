@@ -75,7 +75,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
     /// Waits this long before it takes the keys of a worker that has crashed or fallen silent; default zero. If that
     /// worker returns in time, with the same member name and instance id, no key moves. Its jobs may not run meanwhile.
     ///
-    /// A worker that drains, leaves or fails its health check hands its keys over at once.
+    /// A worker that leaves, fails its health check, or drains without a handover gives its keys up at once.
     #[must_use]
     pub fn with_grace(mut self, grace: Duration) -> Self {
         self.rules.set_grace(grace);

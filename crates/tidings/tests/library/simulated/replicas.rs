@@ -29,10 +29,13 @@ fn names(workers: &[ServiceInstance]) -> Vec<String> {
     workers.iter().map(|one| one.member.name.to_string()).collect()
 }
 
+/// The name of a worker, and a result of its watch.
+type Told = (&'static str, KeyChanges<String>);
+
 /// Six workers that take 2 s to start and 2 s to hand over, and a caller.
 struct Ring {
     simulation: Simulation,
-    told: Rc<RefCell<Vec<(&'static str, KeyChanges<String>)>>>,
+    told: Rc<RefCell<Vec<Told>>>,
     client: ServiceClient,
 }
 
@@ -205,13 +208,16 @@ fn a_worker_that_drains_before_it_has_served_takes_no_key() {
 }
 
 #[test]
-fn the_incoming_keys_of_a_draining_worker_that_crashes_are_gained_at_once() {
+fn a_draining_worker_that_falls_silent_has_its_grace_and_its_receivers_stay() {
     let mut ring = Ring::new();
     let share = ring.keys_of("b1");
     ring.simulation.terminate("b1");
     ring.simulation.run_for(secs(1));
     ring.simulation.kill("b1");
-    ring.simulation.run_for(secs(1));
+    ring.simulation.run_for(secs(4));
+    assert_eq!(ring.keys_where(|found| (found.holders.len(), found.receivers.len(), found.away) == (1, 1, 1)), share);
+    assert!(ring.told("", |moved| &moved.gained).is_empty() && ring.told("", |moved| &moved.lost).is_empty());
+    ring.simulation.run_for(secs(3));
     assert_eq!(ring.told("", |moved| &moved.gained), share);
 }
 
