@@ -3,8 +3,8 @@
 //! One rule decides what is tried next: of the settings that no measurement has ruled out, those that differ the least
 //! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and
 //! with other seeds, and must pass the checks of `safety`. So must each choice, if the wishes conflict. Once settings
-//! have failed that for their crashes, it is a part of the search, and later ones must pass it twice. If the runs cannot
-//! prove that an answer has few enough ejections, it gets the least margin with which they can.
+//! have failed that for their crashes, it is a part of the search, and later ones must pass it twice. If the runs
+//! cannot prove that an answer has few enough ejections, it gets the least margin with which they can.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -53,8 +53,8 @@ impl ProbeTiming {
 
     /// All timings that may be tried if this one is in use: this one first, then those that change the least.
     ///
-    /// With the timeout in use, the gaps between the round intervals are halved this often. Each middle comes later than
-    /// the ends of its gap, and a measurement of it rules out one half. So the search bisects.
+    /// With the timeout in use, the gaps between the round intervals are halved this often. Each middle comes later
+    /// than the ends of its gap, and a measurement of it rules out one half. So the search bisects.
     pub(super) fn candidates(self, halvings: u32) -> Vec<Self> {
         let timeouts = ladder(TIMEOUTS_MS, self.probe_timeout);
         let with_timeouts =
