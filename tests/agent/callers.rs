@@ -52,12 +52,12 @@ async fn an_instance_that_its_callers_avoid_is_not_healthy() {
     let (cart, _picker) = caller(&http, "cart", |_, port| port == 2).await;
     until_line(&http, &["callers", "web"], &["shop", "w2", "100.0 %", "yes"]);
     until_line(&http, &["callers", "web"], &["cart", "w1", " 0.0 %", "no"]);
-    until_line(&http, &["callers"], &["Avoided: w2 on a is ejected by cart, shop (2 of 2 callers)"]);
+    until_line(&http, &["callers"], &["Found: w2 of web on a fails: failed (2 of 2 callers: cart, shop)"]);
     let found = finding(&http);
-    assert!(found.starts_with("wrong") && found.contains("w2 of web on a is ejected by cart, shop"), "{found}");
+    assert!(found.starts_with("wrong") && found.contains("w2 of web on a fails"), "{found}");
     let explained = shown(&http, &["explain", "web"]);
     assert!(explained.contains("healthy: 2") && explained.contains("w2 at h:2 is not healthy"), "{explained}");
-    assert!(explained.contains("Callers: ejected by cart, shop"), "{explained}");
+    assert!(explained.contains("Found by callers: w2 of web on a fails"), "{explained}");
     assert!(cart.metrics().await.unwrap().contains(r#"instance="w2",member="a""#));
 }
 
@@ -76,8 +76,45 @@ async fn a_few_failed_calls_leave_all_healthy() {
 async fn one_caller_that_fails_alone_does_not_make_an_instance_unhealthy() {
     let (_a, http) = agent_with_instances();
     let _cut_off = caller(&http, "shop", |_, port| port == 2).await;
-    let _others = (caller(&http, "cart", |_, _| false).await, caller(&http, "mail", |_, _| false).await);
-    until_line(&http, &["doctor"], &["warn", "w2 of web on a is ejected by shop (1 of 3 callers)"]);
+    let _other = caller(&http, "cart", |_, _| false).await;
+    until_line(&http, &["doctor"], &["warn", "the link from shop to w2 of web on a fails: failed (1 of 2 callers)"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn instances_that_fail_alike_are_one_finding_about_the_service_or_the_caller() {
+    let (_a, http) = agent_with_instances();
+    let findings = || {
+        let all = get(&http, "/v2/callers")["findings"].as_array().unwrap().clone();
+        all.iter().map(|one| one["text"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
+    };
+    let _shop = caller(&http, "shop", |number, _| number % 5 < 2).await;
+    assert_eq!(findings(), ["3 of 3 instances of web fail alike: failed (1 of 1 caller: shop)"]);
+    let _cart = caller(&http, "cart", |_, _| false).await;
+    let named = "calls from shop fail at 3 of 3 instances of web: failed (1 of 2 callers)";
+    eventually("it is the caller", async || findings() == [named]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn calls_that_find_no_instance_are_named_with_their_selector() {
+    let (_a, http) = agent_with_instances();
+    let (shop, _picker) = caller(&http, "shop", |_, _| false).await;
+    for _ in 0..50 {
+        assert!(Picker::new(shop.reader(), "web").with_selector(Selector::new().tag("v2")).pick().is_err());
+    }
+    until_line(&http, &["callers", "web"], &["No instance of web with tag=v2: 50 calls from shop"]);
+    until_line(&http, &["doctor"], &["warn", "50 calls from shop have found no instance of web with tag=v2"]);
+    assert!(shop.metrics().await.unwrap().contains(r#"failures_total{service_name="web",kind="no_instance"} 50"#));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_sample_is_called_one() {
+    let (_a, http) = agent_with_instances();
+    let _others = (program(&http, "shop").await, program(&http, "cart").await);
+    eventually("one is left out", async || get(&http, "/v2/callers?sample=2")["members_not_asked"] == 1).await;
+    let answer = get(&http, "/v2/callers?sample=2");
+    assert!(answer["members_asked"] == 2 && answer["lacks"].as_str().unwrap().contains("a sample"), "{answer}");
+    let (status, body) = request(&http, "GET", "/v2/callers?sample=0", "", &Value::Null).unwrap();
+    assert!(status == 400 && body.contains("1 to 8000"), "{body}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -126,7 +163,10 @@ fn a_read_token_sees_the_lookups_and_watchers_of_each_agent_and_the_silent_membe
         serde_json::from_str(&body).unwrap()
     };
     (0..3).for_each(|_| drop(get(&http, "/v2/services/web")));
-    until("the lookups count", || view()["agents"] == json!([{ "member": "a", "lookups": 3, "watchers": 0 }]));
+    request(&http, "GET", "/v2/services/web?namespace=test", "", &Value::Null).unwrap();
+    let scope = |namespace, lookups| json!({ "namespace": namespace, "group": "", "lookups": lookups });
+    let agents = json!([{ "member": "a", "lookups": 4, "scopes": [scope("", 3), scope("test", 1)], "watchers": 0 }]);
+    until("the lookups count by namespace", || view()["agents"] == agents);
     let watch = Process::start(&mut tidings_at(&http, &["watch", "web"]));
     until("the watcher counts", || view()["agents"][0]["watchers"] == 1);
     drop(watch);
@@ -134,4 +174,7 @@ fn a_read_token_sees_the_lookups_and_watchers_of_each_agent_and_the_silent_membe
     until("c is asked", || view()["members_asked"] == 3);
     c.signal("STOP");
     until("c is silent", || view()["not_replied"][0]["member"] == "c");
+    assert!(finding(&http).starts_with("skip"), "a third of the answers is missing");
+    until("c is forgotten", || output(&mut tidings_at(&http, &["forget", "c"])).0 == Some(0));
+    until("c is still missing", || view()["not_replied"] == json!([{ "member": "c", "reason": "it is down" }]));
 }

@@ -12,6 +12,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, Once, OnceLock, Weak};
 use std::task::{Context, Poll, Waker};
 
+use tidings::internal::FailureKind;
 use tidings::internal::http_rules::{REPEATED_BODY_MAX, is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use tidings::select::Candidate;
 use tidings::{Call, CallError, Failure, Outcome, ServiceClient};
@@ -22,6 +23,9 @@ use crate::process::{Process, lock};
 use crate::{Error, ErrorKind, Object, Task, Value};
 
 type RunningCall = Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
+
+/// The outcome of a try, and the kind of its failure unless the outcome says that.
+type TryEnd = (Outcome, Option<FailureKind>);
 
 struct Exchange(Arc<Mutex<Progress>>);
 
@@ -34,7 +38,7 @@ struct Progress {
     begun: Arc<Mutex<Option<BegunTry>>>,
     /// How many tries the language has taken, and where the outcome of the last one goes.
     tries: u32,
-    outcome: Weak<OnceLock<Outcome>>,
+    outcome: Weak<OnceLock<TryEnd>>,
     is_repeatable: bool,
     /// It wakes the last `next`.
     waker: Waker,
@@ -43,7 +47,7 @@ struct Progress {
 struct BegunTry {
     address: String,
     /// It is gone when the call has given the try up.
-    outcome: Weak<OnceLock<Outcome>>,
+    outcome: Weak<OnceLock<TryEnd>>,
 }
 
 pub(crate) fn begin(client: ServiceClient, call: Call) -> Result<Value, Error> {
@@ -52,13 +56,16 @@ pub(crate) fn begin(client: ServiceClient, call: Call) -> Result<Value, Error> {
     let begun = Arc::<Mutex<_>>::default();
     let slot = Arc::clone(&begun);
     let attempt = move |instance: Arc<Candidate>| {
-        let outcome = Arc::new(OnceLock::new());
+        let outcome = Arc::new(OnceLock::<TryEnd>::new());
         *lock(&slot) = Some(BegunTry { address: instance.address().to_string(), outcome: Arc::downgrade(&outcome) });
         // This needs no waker, because `finish` polls the call.
         poll_fn(move |_| match outcome.get() {
             None => Poll::Pending,
-            Some(Outcome::Succeeded) => Poll::Ready(Ok(())),
-            Some(outcome) => Poll::Ready(Err(Failure::new(*outcome, ()))),
+            Some((Outcome::Succeeded, _)) => Poll::Ready(Ok(())),
+            Some(&(outcome, kind)) => {
+                kind.into_iter().for_each(|kind| instance.note_failure(kind));
+                Poll::Ready(Err(Failure::new(outcome, ())))
+            }
         })
     };
     let call: RunningCall = Box::pin(async move {
@@ -133,7 +140,7 @@ impl Progress {
     }
 
     /// Returns whether this outcome ends the call. Only the first outcome of the last try counts.
-    fn finish(&mut self, number: u32, outcome: Outcome) -> bool {
+    fn finish(&mut self, number: u32, outcome: TryEnd) -> bool {
         let is_awaited = number == self.tries && self.outcome.upgrade().is_some_and(|slot| slot.set(outcome).is_ok());
         if !is_awaited {
             return false;
@@ -163,9 +170,13 @@ impl Methods for Exchange {
                 let number = arguments.take("the number of the attempt")?;
                 let outcome = match arguments.take("outcome")? {
                     status @ Value::Number(_) => {
-                        outcome_of_answer(Outcome::from_value(status, "status")?, progress.is_repeatable)
+                        let outcome = outcome_of_answer(Outcome::from_value(status, "status")?, progress.is_repeatable);
+                        (outcome, Some(FailureKind::Status5xx))
                     }
-                    word => Outcome::from_value(word, "outcome")?,
+                    word => {
+                        let outcome = Outcome::from_value(word, "outcome")?;
+                        (outcome, (outcome == Outcome::Failed).then_some(FailureKind::BrokenOff))
+                    }
                 };
                 progress.finish(number, outcome).into()
             }

@@ -168,8 +168,15 @@ impl Methods for OpenPick {
         match method {
             "instance" => return Ok(records::instance(self.candidate.offered())),
             "finish" => {
-                let outcome = arguments.take("outcome")?;
-                lock(&self.pick).take().into_iter().for_each(|pick| pick.finish(outcome));
+                let told: Value = arguments.take("outcome")?;
+                let is_status = matches!(told, Value::Number(_));
+                let outcome = Outcome::from_value(told, "outcome")?;
+                if let Some(pick) = lock(&self.pick).take() {
+                    if is_status && outcome != Outcome::Succeeded {
+                        self.candidate.note_failure(tidings::internal::FailureKind::Status5xx);
+                    }
+                    pick.finish(outcome);
+                }
             }
             "cancel" => *lock(&self.pick) = None,
             _ => return Err(no_method(method)),

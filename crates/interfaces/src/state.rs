@@ -235,7 +235,9 @@ impl HttpState {
         subject: ScopedSubject<'_>,
         query: BlockingQuery,
     ) -> u64 {
-        self.note_discovery(subject.subject);
+        if let WatchedSubject::Service(name) = subject.subject {
+            self.note_discovery(name, subject.scope);
+        }
         let _open = (query.index != 0).then(|| GaugeGuard::new(&self.counters.polls_open));
         let _watcher = match subject.subject {
             WatchedSubject::Service(name) if query.index != 0 => {
@@ -284,10 +286,9 @@ impl HttpState {
     }
 
     /// Counts a request for the instances of a service.
-    pub(crate) fn note_discovery(&self, subject: WatchedSubject<'_>) {
-        if let WatchedSubject::Service(name) = subject {
-            self.registry.seam().service_counters().note_discovery(name, self.reader.service(name).is_some());
-        }
+    pub(crate) fn note_discovery(&self, name: &str, scope: &LookupScope) {
+        let is_known = self.reader.service(name).is_some();
+        self.registry.seam().service_counters().note_discovery(name, scope.namespace_and_group(), is_known);
     }
 
     /// The counters of the HTTP server, with the numbers that other parts keep.

@@ -3,7 +3,7 @@
 //! What they need of a running member, they get from [`AgentSeam`].
 
 pub use crate::blocking::timers::Timers;
-pub use crate::callers::{CALLS_WINDOW, CallRow, CallerReport, CallerSurvey, ServiceReaders, Watcher};
+pub use crate::callers::{ASKED_MAX, CallRow, CallerReport, CallerSurvey, ScopeLookups, ServiceReaders, Watcher};
 pub use crate::driver::explanation::{Explanation, MemberFault, MissingStory};
 pub use crate::driver::name_counters::{COUNTED_NAMES_MAX, NameCounters, NamedCounts};
 pub use crate::driver::stats::MemberStats;
@@ -22,6 +22,8 @@ pub use crate::registry::options::{JoinPolicyKind, MemberOptions};
 pub use crate::registry::parent::{ParentMember, worker_variables};
 pub use crate::registry::protocol::ProtocolLayer;
 pub use crate::registry::seam::{AgentSeam, IdReader};
+pub use crate::select::call_end::FailureKind;
+pub use crate::select::comparison::SLOW;
 pub use crate::select::filter::schema::{FieldKind, FieldValue, Fields, Schema};
 pub use crate::select::shard::owners::KeyOwners;
 pub use crate::store::journal::{Journal, JournalEntry, replays_whole};

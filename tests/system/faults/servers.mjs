@@ -14,6 +14,10 @@ const behaviours = {
   rejects: (instance, answer) => setTimeout(answer, WORK_MS, instance.calls % 2 ? 404 : 400),
   fails: (instance, answer) => answer(instance.calls % 2 ? 500 : 503),
   hangs: () => {},
+  errs: (_, answer) => answer(500),
+  takes: (instance, answer) => setTimeout(answer, instance.milliseconds, 200),
+  polls: (instance, answer) => setTimeout(answer, Math.random() * instance.milliseconds, 200),
+  flakes: (instance, answer) => setTimeout(answer, instance.milliseconds, Math.random() < 0.01 ? 500 : 200),
   // It makes one call at a time, even if the caller has given up.
   queues(instance, answer) {
     instance.freeAt = Math.max(instance.freeAt, Date.now()) + instance.milliseconds;

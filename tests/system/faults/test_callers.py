@@ -1,6 +1,8 @@
-"""An instance fails its calls but passes its check. Each screen names it, with its callers in three languages."""
+"""Instances fail their calls but pass their checks. Each screen says why, with callers in three languages."""
 
 import itertools
+import re
+import threading
 import time
 
 import pytest
@@ -12,12 +14,24 @@ from harness.browser import Browser
 pytestmark = pytest.mark.step("callers")
 
 NAMED_WITHIN_S = 30
-BROKEN = str(FIRST_PORT)
+PORTS = range(FIRST_PORT, FIRST_PORT + 6)
+BROKEN = FIRST_PORT
+# The firewall tells one caller from the others by its group.
+GROUP = 4242
+INSTANCE = f"{BROKEN} of web on "
+FAULTS = {
+    "status": ("errs", None, "fails: status 5xx"),
+    "dropped": (None, "drop", "fails: timed out"),
+    "refused": (None, "reject with tcp reset", "fails: refused"),
+    "delay": ("takes 400", None, "is slow: 4"),
+    "link": (None, f"meta skgid {GROUP} drop", "fails: timed out"),
+}
 
 
 @pytest.fixture(scope="module")
 def commands():
-    return {"in-node": node("fetch"), "in-python": python("requests"), "in-rust": rust("http")}
+    in_rust = ["setpriv", f"--regid={GROUP}", "--clear-groups", *rust("http")]
+    return {"in-node": node("fetch"), "in-python": python("requests"), "in-rust": in_rust}
 
 
 @pytest.fixture(scope="module")
@@ -25,45 +39,97 @@ def browser():
     return Browser()
 
 
-def test_doctor_explain_and_the_page_name_a_broken_instance_and_its_callers(commands, browser, machine):
-    agent = machine.start_agent(0)
-    servers = machine.start("servers", "node", HERE / "servers.mjs", "http", takes_input=True)
-    for port in range(FIRST_PORT, FIRST_PORT + 3):
-        servers.tell(f"{port} works")
-        agent.register("web", str(port), port=port)
-    callers = [machine.start(name, *commands[name], env={"TIDINGS_NAME": name}, takes_input=True) for name in commands]
-    numbers = itertools.count()
+class Fleet:
+    def __init__(self, machine, commands):
+        self.machine, self.commands, self.numbers = machine, commands, itertools.count()
+        self.agent = machine.start_agent(0)
+        self.servers = machine.start("servers", "node", HERE / "servers.mjs", "http", takes_input=True)
 
-    def call(seconds):
-        for _ in range(int(seconds * RATE)):
-            time.sleep(1 / RATE)
-            for caller in callers:
-                caller.tell(f"web {next(numbers)}")
+    def add(self, service, port, behaviour, **more):
+        self.servers.tell(f"{port} {behaviour}")
+        self.servers.wait_for_line(f"listens {port}", 30)
+        self.agent.register(service, str(port), port=port, **more)
 
-    def shown(*words):
-        command = machine.start(f"shown-{next(numbers)}", machine.tidings, *words)
+    def keep_calling(self, services):
+        start = self.machine.start
+        callers = [start(name, *words, env={"TIDINGS_NAME": name}, takes_input=True) for name, words in self.commands.items()]
+        for caller in callers:
+            caller.wait_for_line("(?m)^ready$", 60)
+            warm_up(caller, services[0])
+        stop = threading.Event()
+
+        def call():
+            while not stop.wait(1 / RATE):
+                for caller, service in itertools.product(callers, services):
+                    caller.tell(f"{service} {next(self.numbers)}")
+
+        thread = threading.Thread(target=call)
+        thread.start()
+        self.machine.callback(thread.join)
+        self.machine.callback(stop.set)
+
+    def shown(self, *words):
+        command = self.machine.start(f"shown-{next(self.numbers)}", self.machine.tidings, *words)
         command.wait(30)
         return command.log()
 
-    for caller in callers:
-        caller.wait_for_line("(?m)^ready$", 60)
-        warm_up(caller, "web")
-    call(2)
-    servers.tell(f"{BROKEN} fails")
-    call(0.1)
-    servers.tell(f"{BROKEN} works")
-    call(2)
-    assert "no caller has ejected an instance" in shown("doctor")
+    def findings_of_doctor(self):
+        return re.findall(r"(?m)^(?:wrong|warn) +callers +(.*)", self.shown("doctor"))
 
-    servers.tell(f"{BROKEN} fails")
+    def top(self):
+        """Its screen has no spaces, which are moves of the cursor."""
+        line = f"stty rows 50 cols 200; exec {self.machine.tidings} top"
+        top = self.machine.start("top", "script", "-qec", line, "/dev/null", takes_input=True)
+        top.wait_for_line("Callers:", 15)
+        top.tell("q")
+        top.wait(10)
+        return re.sub(r"\x1b\[[0-9;?]*[a-zA-Z]| ", "", top.log())
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_each_screen_names_a_fault_and_its_cause(fault, commands, browser, machine):
+    behaviour, rule, cause = FAULTS[fault]
+    fleet = Fleet(machine, commands)
+    for port in PORTS:
+        fleet.add("web", port, "takes 5")
+    fleet.keep_calling(["web"])
+    time.sleep(5)
+    assert fleet.findings_of_doctor() == []
+
+    if behaviour:
+        fleet.servers.tell(f"{BROKEN} {behaviour}")
+    else:
+        chain = f"chain out {{ type filter hook output priority 0; tcp dport {BROKEN} {rule}; }}"
+        machine.run("nft", f"table ip fault {{ {chain}; }}")
+        machine.callback(machine.run, "nft", "delete table ip fault")
     broken_at = time.monotonic()
-    named = f"ejected by {', '.join(commands)} (3 of 3 callers)"
-    while named not in (report := shown("doctor")):
-        assert time.monotonic() - broken_at < NAMED_WITHIN_S, report
-        call(1)
-    assert f"{BROKEN} of web" in report and not report.startswith("Healthy")
-    explained = shown("explain", "web")
-    assert f"{BROKEN} at 127.0.0.1:{BROKEN} is not healthy" in explained and named in explained
-    browser.drive(machine, HERE / "notice.mjs", TIDINGS_TEST_PORT=str(HTTP_PORT), WORDS=" ".join([BROKEN, *commands]))
-    print(f"all three name it after {time.monotonic() - broken_at:.1f} s", shown("callers", "web"), sep="\n")
+    finding = f"{'the link from in-rust to ' if fault == 'link' else ''}{INSTANCE}{fleet.agent.name} {cause}"
+    while not ((found := fleet.findings_of_doctor()) and found[0].startswith(finding)):
+        assert time.monotonic() - broken_at < NAMED_WITHIN_S, (found, fleet.shown("callers", "web"))
+        time.sleep(0.5)
+    print(f"doctor names it after {time.monotonic() - broken_at:.1f} s", fleet.shown("callers", "web"), sep="\n")
+    assert len(found) == 1
+    explained = fleet.shown("explain", "web")
+    assert f"Found by callers: {finding}" in explained and explained.count("Found by callers") == 1
+    top = fleet.top()
+    assert f"Callers:{finding.replace(' ', '')}" in top and top.count("Callers:") == 1
+    browser.drive(machine, HERE / "notice.mjs", TIDINGS_TEST_PORT=str(HTTP_PORT), FINDING=finding)
+    print(f"all four name it after {time.monotonic() - broken_at:.1f} s")
     assert time.monotonic() - broken_at < NAMED_WITHIN_S
+
+
+def test_what_is_no_fault_leaves_doctor_healthy(commands, machine):
+    fleet, ports = Fleet(machine, commands), itertools.count(FIRST_PORT)
+    services = {"flaky": "flakes 5", "second": "takes 1000", "polls": "polls 1800", "warm": "takes 5", "far": "takes 5"}
+    for (service, behaviour), _ in itertools.product(services.items(), range(4)):
+        fleet.add(service, next(ports), behaviour, zone="near")
+    for _ in range(2):
+        fleet.add("far", next(ports), "takes 400", zone="far")
+    fleet.keep_calling(list(services))
+    time.sleep(5)
+    fleet.add("warm", next(ports), "takes 400", zone="near")
+    for _ in range(15):
+        time.sleep(2)
+        assert fleet.findings_of_doctor() == []
+    assert "no instance is failing or slow" in fleet.shown("doctor")
+    print(*(fleet.shown("callers", service) for service in services))

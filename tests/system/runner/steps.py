@@ -43,7 +43,7 @@ BEHAVIOUR = [
     Step("languages", "services in Rust, Python and Node.js call each other through faults", 10, runs_alone=True),
     Step("caches", "caches without a TTL serve nothing stale through ten minutes of faults", 15),
     Step("rollouts", "rolling deployments of the usual servers lose no request", 10, "npm javac mvn"),
-    Step("callers", "each screen names an instance that fails its calls, and its callers", 1, "npm chromium"),
+    Step("callers", "each screen names a failing or slow instance, and the cause", 4, "npm chromium"),
     Step("faults", "each client avoids a broken instance, and survives overload", 10, "npm javac mvn go"),
     Step("own-health", "the health that the starter and gunicorn publish", 10, "npm javac mvn"),
     Step("runtimes", "the packages under uWSGI, Celery, gevent and Jest", 15, "npm cc openssl"),

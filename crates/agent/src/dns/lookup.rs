@@ -259,8 +259,9 @@ impl QueryContext<'_> {
         if !is_told {
             return LookupResult::NoData;
         }
-        services.iter().for_each(|service| self.zone.readers.count_lookup(service.name()));
         let mut instances = AnswerInstances::select(self, &self.region, services, tag, namespace);
+        let scope = instances.namespace_and_group().unwrap_or((namespace.unwrap_or_default(), ""));
+        services.iter().for_each(|service| self.zone.readers.count_lookup(service.name(), scope));
         if self.region == LookupRegion::Failover && !instances.have_weight() {
             instances = self.in_first_region(lower).unwrap_or(instances);
         }

@@ -77,6 +77,10 @@ pub(super) struct InstanceSelection {
 }
 
 impl InstanceSelection {
+    pub(super) fn first(&self) -> Option<&WeightedInstance> {
+        self.all.first().map(|one| &**one)
+    }
+
     fn new(request: &SelectionRequest<'_>) -> Self {
         let mut selection = Self::default();
         for one in request.services.iter().flat_map(listed).filter_map(request.selector()) {

@@ -59,6 +59,12 @@ impl<'a> AnswerInstances<'a> {
         Self { query, selection: zone.selections.select(request) }
     }
 
+    /// Those of the first instance. A query alone does not say whether it names a group or a tag.
+    pub(super) fn namespace_and_group(&self) -> Option<(&str, &str)> {
+        let instance = &self.selection.first()?.offered.instance;
+        Some((instance.namespace.as_deref().unwrap_or_default(), instance.group.as_deref().unwrap_or_default()))
+    }
+
     /// Whether any of the instances gets calls.
     pub(super) fn have_weight(&self) -> bool {
         self.selection.highest_weight() > 0

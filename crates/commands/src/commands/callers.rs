@@ -5,9 +5,9 @@ use super::answer::Answer;
 use super::http::{AgentClient, percent_encoded};
 use super::show::{Column, Sheet, bold, column, plain, wide};
 use crate::exit::CliFailure;
-use crate::output::notices::named;
 use crate::output::{Output, table};
 use tidings_agent_runtime::v2::{CallCountJson, CalledInstanceJson, CallersJson, CallsJson};
+use tidings_core::view::NO_INSTANCE;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -24,7 +24,7 @@ pub struct CallersArgs {
     #[command(flatten)]
     common: Common,
 
-    /// The service [default: the instances of any service that are ejected, or fail most calls]
+    /// The service [default: the instances of any service that are failing or slow]
     service: Option<String>,
 }
 
@@ -35,6 +35,9 @@ const CALLS: &[Column<CallsJson>] = &[
     column("MEMBER", |row| plain(&row.count.member)),
     column("CALLS", |row| plain(row.count.calls)),
     column("FAILED", |row| plain(failed_share(&row.count))),
+    column("FAILURES", |row| plain(failures(&row.count))),
+    column("MEDIAN", |row| plain(row.count.median_us.map_or_default(millis))),
+    column("P95", |row| plain(row.count.p95_us.map_or_default(millis))),
     column("EJECTED", |row| if row.ejected { ("yes".to_owned(), table::RED) } else { plain("no") }),
     wide("MEMBER ID", |row| plain(&row.count.member_id)),
 ];
@@ -48,8 +51,9 @@ pub(super) async fn run(args: CallersArgs, output: &Output) -> Result<(), CliFai
         rows: &answer.calls,
         columns: CALLS,
         nothing: match args.service {
+            _ if !answer.misses.is_empty() => "no call in trouble has reached an instance",
             Some(_) => "no program with the library has called this service lately; tidings services lists the names",
-            None => "no caller has ejected an instance; name a service to see all its calls",
+            None => "no instance is failing or slow; name a service to see all its calls",
         },
         notice: None,
     };
@@ -64,40 +68,48 @@ pub(super) async fn callers_of(api: &AgentClient, service: Option<&str>) -> Resu
     api.read(&format!("/v2/callers?service={}", percent_encoded(service.unwrap_or_default()))).await
 }
 
-/// What the callers of an instance have found, in a sentence.
-pub(super) fn avoidance(called: &CalledInstanceJson) -> String {
-    let CalledInstanceJson { count, callers, ejected_by, ejected_at, .. } = called;
-    let failed = format!("{} of {} recent calls have failed", count.failed, count.calls);
-    let more = if *ejected_by > ejected_at.len() { " and others" } else { "" };
-    match ejected_by {
-        0 => format!("{failed}, from {}", table::count(*callers, "caller")),
-        _ => format!(
-            "ejected by {}{more} ({ejected_by} of {}); {failed}",
-            ejected_at.join(", "),
-            table::count(*callers, "caller")
-        ),
-    }
+/// What an answer lacks. An agent of 0.2.0 has no sentence for that.
+pub(super) fn lacks(answer: &CallersJson) -> Option<String> {
+    let silent = Some(answer.not_replied_count).filter(|count| *count > 0);
+    answer.lacks.clone().or_else(|| Some(format!("{} did not reply", table::count(silent?, "member"))))
 }
 
-/// The members that have not replied, with the reason of the first; `None` if all have.
-pub(super) fn not_replied(answer: &CallersJson) -> Option<String> {
-    let names: Vec<_> = answer.not_replied.iter().map(|one| one.member.to_string()).collect();
-    let (first, count) = (answer.not_replied.first()?, table::count(answer.not_replied_count, "member"));
-    Some(format!("{count} did not reply: {} ({}: {})", named(&names), first.member, first.reason))
+/// The calls to an instance, in a sentence.
+pub(super) fn calls_in_words(called: &CalledInstanceJson) -> String {
+    let CalledInstanceJson { count, callers, .. } = called;
+    let kinds = if count.failures.is_empty() { String::new() } else { format!(" ({})", failures(count)) };
+    let median = count.median_us.map_or_default(|median| format!("; the median latency is {}", millis(median)));
+    let from = table::count(*callers, "caller");
+    format!("{} of {} recent calls from {from} have failed{kinds}{median}", count.failed, count.calls)
 }
 
 fn remarks(answer: &CallersJson) -> Vec<String> {
-    let avoided = answer.instances.iter().filter(|one| one.is_avoided);
-    let avoided =
-        avoided.map(|one| format!("Avoided: {} on {} is {}", one.count.instance, one.count.member, avoidance(one)));
+    let findings =
+        answer.findings.iter().filter(|one| one.cause != NO_INSTANCE).map(|one| format!("Found: {}", one.text));
+    let misses = answer.misses.iter().map(|one| {
+        let with = if one.selector.is_empty() { String::new() } else { format!(" with {}", one.selector) };
+        let (calls, ago_s) = (table::count(one.count, "call"), one.last_ago_ms / 1_000);
+        format!("No instance of {}{with}: {calls} from {}, the last {ago_s} s ago", one.service, one.caller)
+    });
     let keys =
         answer.keys_without_owner.iter().map(|one| format!("Keys of {} have no owner: {}", one.service, one.reason));
-    let agents = answer
-        .agents
-        .iter()
-        .map(|one| format!("Agent {}: lookups {}, watchers {}", one.member, one.lookups, one.watchers));
+    let agents = answer.agents.iter().map(|one| {
+        let named = one.scopes.iter().filter(|scope| !scope.namespace.is_empty() || !scope.group.is_empty());
+        let named = named.map(|it| format!("; {} in namespace={} group={}", it.lookups, it.namespace, it.group));
+        format!("Agent {}: lookups {}, watchers {}{}", one.member, one.lookups, one.watchers, named.collect::<String>())
+    });
+    let lacks = lacks(answer).map(|lacks| format!("Incomplete: {lacks}"));
     let summary = answer.is_summary.then(|| "This is a summary: the best rows are left out".to_owned());
-    avoided.chain(keys).chain(agents).chain(not_replied(answer)).chain(summary).collect()
+    findings.chain(misses).chain(keys).chain(agents).chain(lacks).chain(summary).collect()
+}
+
+fn failures(count: &CallCountJson) -> String {
+    let each = count.failures.iter().map(|(kind, count)| format!("{count} {}", kind.replace('_', " ")));
+    each.collect::<Vec<_>>().join(", ")
+}
+
+fn millis(micros: u32) -> String {
+    format!("{:.1} ms", f64::from(micros) / 1e3)
 }
 
 fn failed_share(count: &CallCountJson) -> String {

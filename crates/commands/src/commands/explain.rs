@@ -4,7 +4,7 @@ use serde_json::json;
 use tidings_core::sources::SourceKind;
 
 use super::answer::Answer;
-use super::callers::{avoidance, callers_of, not_replied};
+use super::callers::{callers_of, calls_in_words, lacks};
 use super::history::{history_of, step_line};
 use super::http::{AgentClient, percent_encoded};
 use super::outages::outage_name;
@@ -190,7 +190,7 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
     let Some(first) = found.first() else { return Ok(false) };
     let (callers, unheard) = match callers_of(api, Some(&first.record.service)).await {
         Ok(callers) => {
-            let unheard = not_replied(&callers);
+            let unheard = lacks(&callers);
             (Some(callers), unheard)
         }
         Err(failure) => (None, Some(format!("they could not be asked: {failure}"))),
@@ -209,6 +209,11 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
     }
     for keys in callers.iter().flat_map(|callers| &callers.keys_without_owner).filter(|_| screen.is_table()) {
         screen.line(title_line(&format!("{} has keys without an owner: {}", keys.service, keys.reason))).await;
+    }
+    for finding in
+        callers.iter().flat_map(|callers| &callers.findings).take(EXPLAINED_MAX).filter(|_| screen.is_table())
+    {
+        screen.line(title_line(&format!("Found by callers: {}", finding.text))).await;
     }
     let fails_calls = |one: &InstanceJson| called(one).is_some_and(|called| called.is_troubled);
     let is_in_trouble = |one: &InstanceJson| !one.healthy || one.record.weight == 0 || fails_calls(one);
@@ -231,7 +236,7 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
         let title = format!("{id} at {} {calls}{}", one.record.address, namespace.unwrap_or_default());
         show(screen, title, &answer, &answer.cause).await?;
         if let Some(called) = called(one).filter(|_| screen.is_table()) {
-            screen.line(format!("Callers: {}", table::printable(&avoidance(called)))).await;
+            screen.line(format!("Callers: {}", table::printable(&calls_in_words(called)))).await;
         }
     }
     if found.len() > EXPLAINED_MAX && screen.is_table() {

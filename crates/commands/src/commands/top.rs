@@ -29,10 +29,17 @@ use crate::output::faults::MemberFaults;
 use crate::output::notices;
 use crate::output::table::{self, printable};
 use crate::spec::parse_span;
-use tidings_agent_runtime::v2::{AgentJson, InstanceJson, InstancesJson, MembersJson, ServicesJson};
+use tidings_agent_runtime::v2::{AgentJson, CallersJson, InstanceJson, InstancesJson, MembersJson, ServicesJson};
 
 /// The maximum number of pressed keys that wait to be handled.
 const KEYS_WAITING_MAX: usize = 64;
+
+/// The agent asks the members for each of these requests, so they are rare, and limited to a sample.
+const CALLERS: &str = "/v2/callers?sample=500";
+const CALLERS_EVERY: Duration = Duration::from_secs(10);
+
+/// The most findings of callers in the heading.
+const FINDINGS_MAX: usize = 3;
 
 /// Show the cluster on the whole terminal, as it changes.
 ///
@@ -54,6 +61,7 @@ pub struct TopArgs {
 /// The content and the state of the screen.
 struct TopScreen {
     answers: AgentAnswers,
+    callers: CallersJson,
     /// The error of the last request to the agent, if it failed.
     error: Option<String>,
     is_paused: bool,
@@ -81,7 +89,7 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
     add_faults(&mut faults, &api, &mut board.answers.members.members).await;
     board.filter = args.text.unwrap_or_default();
     let mut asking: Option<JoinHandle<Result<AgentAnswers, CliFailure>>> = None;
-    let mut keys = keys();
+    let (mut keys, mut callers) = (keys(), callers(api.clone()));
     let mut terminal = ratatui::init();
     let result = async {
         let mut tick = tokio::time::interval(args.every.max(Duration::from_millis(50)));
@@ -93,6 +101,7 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
                     Some(event) if board.handle_key(&event) => {}
                     Some(_) | None => return Ok(()),
                 },
+                Some(answer) = callers.recv(), if !board.is_paused => board.callers = answer,
                 // The request runs beside the handling of keys, so the user can end the program even if the agent does
                 // not answer.
                 _ = tick.tick(), if !board.is_paused && asking.is_none() => {
@@ -142,6 +151,19 @@ async fn ask(api: AgentClient, known_index: Option<u64>) -> Result<AgentAnswers,
     Ok(AgentAnswers { agent, members, services, index, instances })
 }
 
+/// Starts a task that asks for the callers. It rests while its last answer is not taken.
+fn callers(api: AgentClient) -> mpsc::Receiver<CallersJson> {
+    let (tell, told) = mpsc::channel(1);
+    tokio::spawn(async move {
+        while let Ok(place) = tell.reserve().await {
+            let unknown = |why| CallersJson { lacks: Some(format!("not asked: {why}")), ..CallersJson::default() };
+            place.send(api.read(CALLERS).await.unwrap_or_else(unknown));
+            tokio::time::sleep(CALLERS_EVERY).await;
+        }
+    });
+    told
+}
+
 /// Starts a thread that reads the pressed keys, because reading them blocks. The thread ends with the process, or when
 /// the receiver is dropped.
 fn keys() -> mpsc::Receiver<Event> {
@@ -160,6 +182,7 @@ impl TopScreen {
     fn new(answers: AgentAnswers) -> Self {
         Self {
             answers,
+            callers: CallersJson::default(),
             error: None,
             is_paused: false,
             filter: String::new(),
@@ -268,7 +291,16 @@ impl TopScreen {
         let called = instances.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
         let counts = Line::from(notices::counts((reachable, members.len()), (called, instances.len()))).bold();
         let notices = situation::of_cluster(agent, services).lines();
-        [self.headline(), counts].into_iter().chain(notices.into_iter().map(|line| Line::from(line).yellow())).collect()
+        let notices = notices.into_iter().chain(self.findings()).map(|line| Line::from(line).yellow());
+        [self.headline(), counts].into_iter().chain(notices).collect()
+    }
+
+    fn findings(&self) -> impl Iterator<Item = String> {
+        let CallersJson { findings, lacks, .. } = &self.callers;
+        let more = findings.len().checked_sub(FINDINGS_MAX).filter(|more| *more > 0);
+        let more = more.map(|more| format!("{more} more; tidings callers lists them"));
+        let lines = findings.iter().take(FINDINGS_MAX).map(|one| one.text.clone()).chain(more).chain(lacks.clone());
+        lines.map(|line| format!("Callers: {}", printable(&line)))
     }
 
     fn headline(&self) -> Line<'static> {

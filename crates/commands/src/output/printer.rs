@@ -122,7 +122,8 @@ impl<'a> Printer<'a> {
         match self.mode {
             PrintMode::Jsonl => self.output.line(jsonl::estimate(promise)).await,
             PrintMode::Lines | PrintMode::Quiet => self.output.line(table::estimate(promise)).await,
-            PrintMode::Screen | PrintMode::Brief => {
+            PrintMode::Brief => Ok(()),
+            PrintMode::Screen => {
                 tracing::info!("{promise}; {}", table::ESTIMATE_NOTE);
                 Ok(())
             }

@@ -51,7 +51,7 @@ impl Finding {
             Self::Silent => format!("{who} probed it and got no answer"),
             Self::Refused => format!("its process seems to have ended; {who} found its port closed"),
             Self::Lossy => format!("its link loses packets; {who} got answers to only a few probes"),
-            Self::Down => format!("it is down; {who} got no answer in a last check"),
+            Self::Down => format!("it was declared down; {who} got no answer in a last check"),
             Self::Forgotten => format!("an operator removed it at {by}"),
         }
     }

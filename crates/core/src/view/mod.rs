@@ -4,6 +4,7 @@
 //! Instances stay packed until their service is first read. That reader decodes its snapshot. The writer notices this
 //! at the next change, and from then on publishes decoded snapshots of that service.
 
+mod call_results;
 pub mod calls;
 mod directory;
 mod entries;
@@ -27,13 +28,14 @@ mod status;
 mod whole_weights;
 mod writer;
 
+pub use call_results::{CALLS_WINDOW, CallCounters, CallMisses, CallTally, CallTrouble, NO_INSTANCE, RecentCalls};
 pub use directory::{ServiceSlot, SlotListener};
 pub use failover::FAILOVER_RETURN_AFTER;
 pub use lists::Instances;
 pub use machine::{CallerMachine, OwnBridges, OwnMachine, is_within};
 pub use packed_entry::PackedEntry;
 pub use reader::{LookupError, Members, ViewControl, ViewReader};
-pub use selections::{CallCounters, CallTally, Chooser, RecentCalls, SelectionCounts};
+pub use selections::{Chooser, SelectionCounts};
 pub use snapshot::{Diff, KeepReason, Service, ServiceInstance, UnhealthyReason};
 pub use status::{Status, StopReason};
 pub use writer::{Sizes, View};

@@ -7,9 +7,10 @@ use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 
+use super::call_results::{CallCounters, RecentCalls};
 use super::directory::{DirectoryShard, ServiceDirectory, ServiceSlot};
 use super::failover::FailoverDirectory;
-use super::selections::{CallCounters, Chooser, Choosers, RecentCalls, SelectionCounts};
+use super::selections::{Chooser, Choosers, SelectionCounts};
 use super::snapshot::Service;
 use super::status::{JOINING, STOPPED, Status, StatusCell, StopReason};
 use crate::effect::Partition;

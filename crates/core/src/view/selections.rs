@@ -6,35 +6,12 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use super::call_results::RecentCalls;
 use crate::membership::NodeId;
-use crate::name_counters::NameCounters;
 use crate::records::Key;
-
-/// What went wrong with the calls of all choosers that use a view, by service.
-#[derive(Default, Debug)]
-pub struct CallCounters {
-    /// Tries after the first one of a call, by kind.
-    pub retries: NameCounters<&'static str>,
-    /// Ejections of instances, by cause.
-    pub ejections: NameCounters<&'static str>,
-}
 
 /// How often each instance was chosen, by service, load-balancing algorithm, instance id and the name of its member.
 pub type SelectionCounts = BTreeMap<(Arc<str>, Arc<str>, Key, Arc<str>), u64>;
-
-/// The recent calls to each instance, by service, member and instance id.
-pub type RecentCalls = BTreeMap<(Arc<str>, NodeId, Key), CallTally>;
-
-/// The recent calls of one member to one instance.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct CallTally {
-    /// The attempts that the instance got.
-    pub calls: u64,
-    /// Those that failed, or that the caller gave up after a wait.
-    pub failed: u64,
-    /// Whether the instance is ejected, or keeps failing although it cannot be ejected.
-    pub is_ejected: bool,
-}
 
 /// Chooses among the instances of services, and counts its choices.
 pub trait Chooser: std::fmt::Debug + Send + Sync {

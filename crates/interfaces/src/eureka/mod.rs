@@ -26,7 +26,6 @@ use super::state::HttpState;
 use super::warning_log::{WarningLog, shortened};
 use crate::by_machine::ByMachine;
 use tidings_agent_runtime::catalog::caller::{CallerMachine, all_for_caller, caller};
-use tidings_agent_runtime::catalog::index::WatchedSubject;
 use tidings_agent_runtime::catalog::listing::services_with;
 use tidings_agent_runtime::catalog::regions::region_named;
 use tidings_agent_runtime::http::content_negotiation::{quality, ranges};
@@ -187,14 +186,14 @@ impl EurekaPath {
         Ok(QueryString::parse(Some(&text))?)
     }
 
-    /// Keeps those of the services that belong to the requested application, and counts the request. Eureka ignores the
+    /// The services in a scope that belong to the requested application. It counts the request. Eureka ignores the
     /// case of application names.
-    fn of_app(&self, http: &HttpState, mut services: Vec<Arc<Service>>) -> Vec<Arc<Service>> {
-        let asked = shape::app(&self.app);
+    fn of_app(&self, http: &HttpState, scope: &LookupScope) -> Vec<Arc<Service>> {
+        let (asked, mut services) = (shape::app(&self.app), http.within(scope).services());
         services.retain(|service| shape::app(service.name()) == asked);
-        services.iter().for_each(|service| http.note_discovery(WatchedSubject::Service(service.name())));
+        services.iter().for_each(|service| http.note_discovery(service.name(), scope));
         if services.is_empty() {
-            http.note_discovery(WatchedSubject::Service(&asked));
+            http.note_discovery(&asked, scope);
         }
         services
     }
@@ -279,7 +278,7 @@ async fn app(
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     let http = &api.http;
-    let services = named.of_app(http, http.within(&named.scope(http, query.as_deref())?).services());
+    let services = named.of_app(http, &named.scope(http, query.as_deref())?);
     let all: Vec<_> = listed(&api.for_client(&services)).collect();
     let instances = shape::instances(http, &all);
     if instances.is_empty() {
@@ -294,7 +293,7 @@ async fn instance(
     Path(named): Path<EurekaPath>,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let services = all_for_caller(named.of_app(&api.http, api.http.reader.services()));
+    let services = all_for_caller(named.of_app(&api.http, &LookupScope::all()));
     instance_response(&api.http, &services, &named.id, &headers)
 }
 
@@ -329,7 +328,7 @@ async fn vip<const IS_SECURE: bool>(
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     let all = api.list(&named, query.as_deref(), Some(&named.app))?;
-    api.http.note_discovery(WatchedSubject::Service(&named.app));
+    api.http.note_discovery(&named.app, &named.parameters(query.as_deref())?.scope("namespace"));
     let mut found = shape::instances(&api.http, &all);
     found.retain(|info| has_vip(if IS_SECURE { &info.details.secure_vip } else { &info.details.vip }, &named.app));
     // The list may be empty: Eureka's client takes status 404 for a failed server.

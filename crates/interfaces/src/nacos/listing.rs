@@ -12,7 +12,6 @@ use super::name::{NacosName, parse_group, parse_namespace};
 use super::ref_time::{RefClock, RefTime};
 use crate::state::HttpState;
 use tidings_agent_runtime::catalog::caller::for_caller;
-use tidings_agent_runtime::catalog::index::WatchedSubject;
 use tidings_agent_runtime::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
 use tidings_agent_runtime::catalog::memo::{InstanceMemo, MemoValue, json_text};
 use tidings_agent_runtime::catalog::metadata::client_meta;
@@ -171,7 +170,8 @@ impl NacosListing {
 
     /// The [`hosts`](Self::hosts) for an answer, with its time. Counts the request.
     pub(super) fn discover(&self, query: &HostQuery) -> Result<(RefTime, Vec<KeptHost>), ErrorResponse> {
-        self.http.note_discovery(WatchedSubject::Service(&query.name.service));
+        let NacosName { service, namespace, group, .. } = &query.name;
+        self.http.note_discovery(service, &LookupScope::of(namespace.as_deref(), group.as_deref()));
         Ok((self.clock.for_answer(), self.hosts(query)?))
     }
 

@@ -16,7 +16,6 @@ use serde::ser::{SerializeSeq as _, Serializer as _};
 use super::state::HttpState;
 use tidings::select::Filter;
 use tidings_agent_runtime::catalog::caller::all_for_caller;
-use tidings_agent_runtime::catalog::index::WatchedSubject;
 use tidings_agent_runtime::catalog::listing::{ListedInstance, listed};
 use tidings_agent_runtime::catalog::metadata::public_meta;
 use tidings_agent_runtime::http::error_response::{ErrorResponse, with_type};
@@ -93,8 +92,9 @@ impl TargetFilter {
 async fn targets(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
     let wish = TargetFilter::of(query)?;
     http.require_current()?;
-    wish.query.values("service").for_each(|name| http.note_discovery(WatchedSubject::Service(name)));
-    let services = all_for_caller(http.within(&wish.query.scope("namespace")).services());
+    let scope = wish.query.scope("namespace");
+    wish.query.values("service").for_each(|name| http.note_discovery(name, &scope));
+    let services = all_for_caller(http.within(&scope).services());
     let body = to_json(services, &wish).expect("labels are text, and writing to memory cannot fail");
     let mut response = with_type(StatusCode::OK, "application/json", body);
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));

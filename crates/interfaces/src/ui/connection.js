@@ -5,11 +5,13 @@
 import { keepStream, listenToChanges, releaseStream } from './changes.js';
 import { draw, first } from './draw.js';
 import { known, takeCallers, takeHistory, takeMembers, takeView } from './known.js';
-import { ANSWER_MAX, CALLERS_EVERY, READ_EVERY, Refused, link, read, why } from './requests.js';
+import { ANSWER_MAX, CALLERS_EVERY, READ_EVERY, Refused, link, read, token, why } from './requests.js';
 import { wantToken } from './token.js';
 
 /** Interval at which the whole view is read although no change was reported. */
 const VIEW_EVERY = 60000;
+/** The most members that are asked for their findings, as by `tidings top`. */
+const CALLERS_SAMPLE = 500;
 /** Delay after a change. It combines the events of one change, and lets the agent write its history. */
 const CHANGE_DELAY = 200;
 /** While changes go on, a pause is this many times as long as the read before it. That limits the agent's load. */
@@ -65,8 +67,9 @@ async function refresh() {
 
 async function readCallers() {
   callersDueAt = performance.now() + CALLERS_EVERY;
-  // The policy may refuse this route alone. The details of a service show the error.
-  takeCallers(await read('/callers').catch(() => ({})));
+  // The policy may refuse this route alone.
+  const unknown = (error) => ({ lacks: why(error) });
+  takeCallers(await read(`/callers?sample=${CALLERS_SAMPLE}`).catch(unknown));
   draw.soon();
 }
 
@@ -96,7 +99,7 @@ async function waitForNextRead(readTook) {
 
 async function recover(error) {
   releaseStream();
-  if (error instanceof Refused && error.status === 401) {
+  if (error instanceof Refused && (error.status === 401 || (error.status === 403 && token()))) {
     await wantToken(error.message);
     return;
   }

@@ -1,12 +1,12 @@
 // The details of one item: a member with its history, a service, an instance, or an event.
 
 import { actionButtons } from './action-dialog.js';
-import { avoidance, callersFindings, callersSection } from './callers.js';
+import { callersFindings, callersSection, findingSentence } from './callers.js';
 import { name } from './cells.js';
 import { commands, quoted } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
 import { callersOf, explanationOfInstance, explanationOfMember, valuesOfMember } from './explanations.js';
-import { SERVICE_GRADES, age, calledShare, callsOf, fullName, instanceWord, label } from './facts.js';
+import { SERVICE_GRADES, age, calledShare, callsOf, hasDefaultId, instanceWord, label } from './facts.js';
 import { filterFor } from './filter.js';
 import { addressOf, idOf, known, metaOf } from './known.js';
 import { choose, chosen, showOnly, unchoose } from './selection.js';
@@ -33,15 +33,18 @@ function instanceList(all) {
       el(
         'li',
         '',
-        reference(name(fullName(instance)), () => choose('instance', instance.key)),
-        el('span', '', stateWord(instance.state, instanceWord(instance)), el('span', 'quiet', callsAndZone(instance))),
+        reference(name(idOf(instance)), () => choose('instance', instance.key)),
+        el('span', '', stateWord(instance.state, instanceWord(instance)), el('span', 'quiet', callsAndPlace(instance))),
       ),
     );
   }
   return place;
 }
 
-const callsAndZone = ({ getsCalls, zone }) => ` · gets ${getsCalls ? '' : 'no '}calls${zone ? ` · ${zone}` : ''}`;
+function callsAndPlace(instance) {
+  const parts = [`gets ${instance.getsCalls ? '' : 'no '}calls`, instance.zone, !hasDefaultId(instance) && label(instance)];
+  return ` · ${parts.filter(Boolean).join(' · ')}`;
+}
 
 function more(all, filter) {
   if (all.length <= INSTANCES_MAX) return null;
@@ -160,7 +163,7 @@ function detailOfService(now) {
   );
   if (service.tags.size > 0) parts.push(el('h3', '', 'Tags'), chips([...service.tags].sort(order)));
   parts.push(
-    callersSection(callersOf(service.bareName), (instance) => !instance || instance.service === service.name),
+    callersSection(callersOf(service.bareName), service),
     mine.length > 0 ? el('h3', '', 'Its instances') : null,
     instanceList(mine),
     more(mine, filterFor('service', service.name)),
@@ -192,7 +195,7 @@ function detailOfInstance(now) {
     ),
     instance.origin ? null : actionButtons(instance),
   ];
-  if (instance.avoidance) parts.push(el('p', 'sum', avoidance(instance)));
+  if (instance.finding) parts.push(el('p', 'sum', findingSentence(instance.finding)));
   if (instance.state !== 'passing') parts.push(story(explanationOfInstance(instance)), el('h3', '', 'Details'));
   parts.push(
     pairs([

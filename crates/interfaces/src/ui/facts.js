@@ -5,20 +5,30 @@ import { isSilent, link } from './requests.js';
 import { STATES } from './states.js';
 import { count, list, number, order, shown, span } from './text.js';
 
-/** The headline counts the services in a state if their names have more characters than this. */
 const NAMES_CHARS_MAX = 60;
 
+/** The names of some services, or their number if the names are long. */
+export function serviceNames(names) {
+  const named = list(names.toSorted(order));
+  return named.length > NAMES_CHARS_MAX ? count(names.length, 'service', 'services') : named;
+}
+
 export function facts() {
-  const instances = [...known.instances.values()].map(withAvoidance);
+  const instances = withFindings([...known.instances.values()]);
   const ofMember = Map.groupBy(instances, (instance) => instance.memberId);
   const called = instances.filter((instance) => instance.getsCalls).length;
   return { ...memberFacts(), services: servicesOf(instances), instances, called, ofMember };
 }
 
 /** The verdict of the callers is older than the view, so it counts only while the instance is healthy. */
-function withAvoidance(instance) {
-  const avoidance = !instance.out && known.avoided.get(instance.key);
-  return avoidance ? { ...instance, avoidance, state: 'avoided' } : instance;
+function withFindings(instances) {
+  const byPlace = new Map(known.findings.flatMap((finding) => finding.places.map((place) => [place, finding])).reverse());
+  return instances.map((instance) => {
+    const finding = !instance.out && byPlace.get(instance.key);
+    if (!finding) return instance;
+    const isAvoided = finding.is_grave && finding.subject === 'instance';
+    return { ...instance, finding, isAvoided, state: isAvoided ? 'avoided' : instance.state };
+  });
 }
 
 function memberFacts() {
@@ -48,13 +58,16 @@ function servicesOf(instances) {
 }
 
 function serviceFacts(name, instances) {
-  const bareName = (instances[0]?.record ?? known.outages.get(name)).service;
+  const scope = instances[0]?.record ?? known.outages.get(name);
+  const bareName = scope.service;
   const unownedKeys = known.unownedKeys.get(bareName);
   return {
     key: name,
     name,
     /** The name without namespace and group, as commands and routes take it. */
     bareName,
+    /** It has the namespace and the group. */
+    scope,
     instances,
     unownedKeys,
     word: serviceWord(instances, unownedKeys),
@@ -69,7 +82,7 @@ function serviceFacts(name, instances) {
 function serviceWord(instances, unownedKeys) {
   if (instances.length === 0) return 'gone';
   if (!instances.some((instance) => instance.getsCalls && !instance.out)) return 'down';
-  return unownedKeys || instances.some((instance) => instance.out || instance.avoidance) ? 'degraded' : 'up';
+  return unownedKeys || instances.some((instance) => instance.out || instance.finding) ? 'degraded' : 'up';
 }
 
 /** The states of a service, the worst first, each with the state whose colour and shape it gets. */
@@ -112,9 +125,7 @@ export function headline(now) {
 function aboutServices(services) {
   const about = (word) => {
     const names = services.filter((service) => service.word === word).map((service) => service.name);
-    const named = list(names.sort(order));
-    const subject = named.length > NAMES_CHARS_MAX ? count(names.length, 'service', 'services') : named;
-    return names.length > 0 && `${subject} ${are(names.length)} ${word}`;
+    return names.length > 0 && `${serviceNames(names)} ${are(names.length)} ${word}`;
   };
   const troubles = ['down', 'degraded', 'gone'].map(about).filter(Boolean);
   if (troubles.length > 0) return troubles.join('; ');
@@ -155,4 +166,4 @@ export function calledShare({ called, all }) {
   return `${number(called)} of ${count(all, 'instance', 'instances')} ${verb} calls`;
 }
 
-export const instanceWord = (instance) => instance.out ?? (instance.avoidance ? 'avoided' : instance.status);
+export const instanceWord = (instance) => instance.out ?? (instance.isAvoided ? 'avoided' : instance.status);

@@ -2,7 +2,7 @@
 
 const FIELDS = new Set(['state', 'zone', 'tag', 'service', 'member', 'version', 'status', 'id', 'name', 'time']);
 /** These fields must match as a whole: `service:svc-1` does not find `svc-10`. */
-const WHOLE_FIELDS = new Set(['state', 'status', 'service', 'member']);
+const WHOLE_FIELDS = new Set(['state', 'status', 'service', 'member', 'tag']);
 
 /** The filter that finds this value in a field. */
 export const filterFor = (field, value) =>
@@ -25,6 +25,7 @@ function matches({ field, text }, fields) {
   const values = field === null ? Object.values(fields).flat() : [fields[field] ?? []].flat();
   return values.some((value) => {
     const low = String(value).toLowerCase();
+    if (field === 'tag' && low.startsWith(`${text}=`)) return true;
     return WHOLE_FIELDS.has(field) ? low === text : low.includes(text);
   });
 }

@@ -40,6 +40,7 @@ export function drawLink() {
     words += `${words ? ', ' : ''}next try in ${Math.max(1, Math.ceil((link.retryAt - performance.now()) / 1000))} s`;
   }
   setText(byId('link-age'), words);
+  byId('old').hidden = !isOld();
   setClass(
     document.body,
     [`is-${isSilent() ? 'silent' : link.word}`, isOld() ? 'is-stale' : '', chosen.kind ? 'has-detail' : '']

@@ -24,8 +24,10 @@ export const known = {
   outages: new Map(),
   /** The sources of imports, as `/v2/sources` has them. */
   sources: [],
-  /** What `/v2/callers` says about the instances that their callers avoid, by the key of the instance. */
-  avoided: new Map(),
+  /** The findings of `/v2/callers`. Each has the `places` of the instances that it is about. */
+  findings: [],
+  /** What that answer lacks. */
+  callersLack: '',
   /** Why keys have no owner, by the bare name of their service. */
   unownedKeys: new Map(),
 };
@@ -123,9 +125,14 @@ export function takeView(view) {
 }
 
 /** Takes an answer of `/v2/callers` for all services. */
-export function takeCallers({ instances = [], keys_without_owner: keys = [] }) {
-  const avoided = instances.filter((row) => row.is_avoided);
-  known.avoided = new Map(avoided.map((row) => [placeOf(row.member_id, row.instance), row]));
+export function takeCallers({ findings = [], instances = [], lacks, keys_without_owner: keys = [] }) {
+  const placesOf = (finding) => {
+    if (finding.subject === 'selector') return [];
+    const rows = finding.instance ? [finding] : instances.filter((row) => row.service === finding.service);
+    return rows.map((row) => placeOf(row.member_id, row.instance));
+  };
+  known.findings = findings.map((finding) => ({ ...finding, text: shown(finding.text), places: placesOf(finding) }));
+  known.callersLack = shown(lacks);
   known.unownedKeys = new Map(keys.map((row) => [row.service, row.reason]));
 }
 

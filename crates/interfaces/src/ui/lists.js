@@ -1,7 +1,7 @@
 // The lists and their columns. `sort` compares two rows: the worst comes first, or the first by name. A `near` column
 // is hidden on a phone, and a `far` one wherever room is short.
 
-import { meter, name, state, text } from './cells.js';
+import { meter, name, sentence, state, text } from './cells.js';
 import { el } from './elements.js';
 import { SERVICE_GRADES, age, callsOf, hasDefaultId, instanceWord, serviceRank } from './facts.js';
 import { addressOf, idOf, known, metaOf } from './known.js';
@@ -114,7 +114,7 @@ export const LISTS = {
     rows: (now) => now.instances,
     key: (i) => i.key,
     fields: (i) => ({
-      state: [i.state, i.getsCalls ? '' : 'out', i.out || i.avoidance ? '' : 'healthy', i.memberState],
+      state: [i.state, i.getsCalls ? '' : 'out', i.out || i.isAvoided ? '' : 'healthy', i.memberState],
       status: i.status,
       id: idOf(i),
       name: idOf(i),
@@ -206,7 +206,7 @@ export const LISTS = {
         width: 'c-time',
         cell: (e) => state(e.grade, timeOf(new Date(e.at))),
       },
-      { title: 'What happened', cell: (e) => text(e.text) },
+      { title: 'What happened', cell: (e) => sentence(e.text) },
     ],
     rows: () => known.events,
     key: (e) => e.key,
@@ -230,7 +230,7 @@ const calledPart = (service) => service.called / (service.all || 1);
 
 /** A healthy instance without calls is grey, because its weight is 0 on purpose. */
 function callsGrade(instance) {
-  if (instance.out || instance.avoidance) return instance.state;
+  if (instance.out || instance.isAvoided) return instance.state;
   return instance.getsCalls ? 'passing' : 'left';
 }
 

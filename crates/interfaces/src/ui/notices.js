@@ -1,9 +1,10 @@
 // The notices about the agent and the cluster as a whole, such as a partition.
 
 import { byId, el, reference, renew } from './elements.js';
+import { serviceNames } from './facts.js';
 import { known } from './known.js';
 import { link } from './requests.js';
-import { NAMED_MAX, count, list, number, order, span } from './text.js';
+import { NAMED_MAX, count, number, order, span } from './text.js';
 import { openTokenDialog } from './token.js';
 
 export function drawNotices(now) {
@@ -14,6 +15,7 @@ export function drawNotices(now) {
     aboutMember(),
     known.agent?.partition && aboutPartition(sidesOf(now)),
     aboutKept(now),
+    aboutMisses(),
     known.agent?.draining && notice('note', 'This member is draining', draining),
   );
 }
@@ -48,13 +50,17 @@ function aboutKept(now) {
   const services = now.services.filter((service) => service.kept > 0);
   if (services.length === 0) return null;
   const total = services.reduce((sum, service) => sum + service.kept, 0);
-  const names = list(services.map((service) => service.name).sort(order));
+  const names = serviceNames(services.map((service) => service.name));
   return notice(
     'warn',
     `${count(total, 'instance is', 'instances are')} kept as the last known good`,
-    `So many instances were lost at once that a network problem is likelier than a crash: ${names}. ` +
-      'They get calls if no healthy instance is left.',
+    `Most instances of ${names} were lost at once. They get calls if no healthy instance is left.`,
   );
+}
+
+function aboutMisses() {
+  const misses = known.findings.filter((finding) => finding.subject === 'selector').slice(0, NAMED_MAX);
+  return misses.length > 0 && notice('warn', 'Calls find no instance', ...misses.map(({ text }) => `${text}.`));
 }
 
 /** The members on each side of a partition now. The agent reports only those of the moment when it suspected it. */

@@ -24,7 +24,12 @@ export function drawTroubles(now) {
   const described = all.filter((service, index) => index < TROUBLES_MAX || found.includes(service));
   const rest = count(all.length - described.length, 'more service is', 'more services are');
   const also = reference(`${rest} not up`, () => showOnly('services', ''));
-  renew(byId('troubles'), ...described.map(trouble), all.length > described.length && el('p', 'also', also));
+  renew(
+    byId('troubles'),
+    ...described.map(trouble),
+    all.length > described.length && el('p', 'also', also),
+    known.callersLack !== '' && el('p', 'also quiet', `What callers have found is incomplete: ${known.callersLack}.`),
+  );
 }
 
 /** The services that are not up, the worst and latest first. `lost` is the event with which an outage began. */
@@ -44,15 +49,16 @@ function troubles(now) {
 /** Says since when a service is not up, and why. */
 function trouble(service) {
   const blamed = service.instances.filter((instance) => instance.out || service.word === 'down');
-  const since = service.lost ?? firstSetback(blamed);
-  const instance = blamed.find(({ key }) => key === since?.place) ?? blamed[0];
+  const since = [service.lost ?? firstSetback(blamed), lastLossOfWeight(blamed)].filter(Boolean).sort(latestFirst)[0];
+  const first = blamed.find(({ key }) => key === since?.place) ?? blamed[0];
+  const causes = [first, blamed.find(({ out }) => out !== first.out)].filter(Boolean);
   const outage = known.outages.get(service.name);
   const title = since ? `has been ${service.word} since ${when(since.at)}` : `is ${service.word}`;
   const words = el(
     'div',
     '',
     el('h2', '', `${service.name} ${title}`),
-    ...(instance ? causeOf(instance) : []),
+    ...causes.flatMap(causeOf),
     service.all === 0 ? el('p', '', `${shown(outage?.reason) || 'It has no instance'}.`) : null,
     ...service.findings.map((sentence) => el('p', '', sentence)),
     outage?.failover ? el('p', '', `Lookups with failover go to the region ${shown(outage.failover)}.`) : null,
@@ -72,6 +78,14 @@ function firstSetback(instances) {
     if (event.kind.startsWith('instance_') && event.grade !== 'passing' && places.has(event.place)) setback = event;
   }
   return setback;
+}
+
+const latestFirst = (a, b) => b.number - a.number;
+
+/** The event with which the last of the healthy instances among these got the weight 0. */
+function lastLossOfWeight(instances) {
+  const places = new Set(instances.filter((instance) => !instance.out).map((instance) => instance.key));
+  return known.events.find((event) => event.kind === 'instance_weight_changed' && places.has(event.place));
 }
 
 function causeOf(instance) {

@@ -58,9 +58,14 @@ pub(super) const AFTER: Parameter = Parameter {
     schema: || json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX }),
 };
 
+pub(super) const CALLERS_SAMPLE: Parameter = Parameter {
+    name: "sample",
+    description: "The most members that are asked, from 1 to 8,000, which is the default.",
+    schema: || json!({ "type": "integer", "minimum": 1, "maximum": tidings::internal::ASKED_MAX }),
+};
 pub(super) const CALLERS_OF: Parameter = Parameter {
     name: "service",
-    description: "The service, in all namespaces and groups. Without it, only the instances that a caller has ejected.",
+    description: "The service, in all namespaces and groups. Without it, only the instances that trouble a caller.",
     schema: || json!({ "type": "string" }),
 };
 

@@ -289,6 +289,7 @@ impl PastEventWriter {
             (Some(before), now) if before == now => return,
             (None, None) => ("instance_registered", "is registered".to_owned()),
             (None, Some(why)) => ("instance_waiting", format!("is registered, but {why}")),
+            (Some(_), None) if !instance.has_weight() => ("instance_healthy", "is healthy, with weight 0".to_owned()),
             (Some(_), None) => ("instance_healthy", "gets calls".to_owned()),
             (Some(_), Some(_)) if is_draining => ("instance_draining", "is draining".to_owned()),
             (Some(None), Some(why)) if member.why_out.is_some() => {

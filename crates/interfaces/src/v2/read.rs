@@ -333,10 +333,19 @@ fn view_text(http: &HttpState) -> Vec<u8> {
     let frame = String::from_utf8(versioned_text(&empty)).expect("JSON is UTF-8");
     let (head, tail) = frame.split_at(frame.rfind(INSTANCES).expect("the view has this key") + INSTANCES.len());
     let mut text = head.as_bytes().to_vec();
-    let fingerprint = fingerprint(http, &empty.members, |instance| {
+    let mut show = |instance: InstanceJson| {
         text.extend((text.len() > head.len()).then_some(b','));
         serde_json::to_writer(&mut text, &instance).expect("keys are text");
-    });
+    };
+    // Saved instances are given out, so they are shown. The fingerprint is that of the live view.
+    let fingerprint = if http.fallback.is_active() {
+        for service in all_for_caller(http.fallback.services(&http.reader)) {
+            listed(&service).for_each(|one| show(json::instance_json(http, one)));
+        }
+        fingerprint(http, &empty.members, drop)
+    } else {
+        fingerprint(http, &empty.members, show)
+    };
     text.extend_from_slice(tail.as_bytes());
     let at = head.find(&unknown).expect("no text of a user precedes the fingerprint");
     text[at..at + unknown.len()].copy_from_slice(fingerprint.as_bytes());

@@ -130,10 +130,10 @@ fn reads() -> Vec<Operation> {
         Operation::new(Method::GET, "/v2/callers", super::callers::callers)
             .about("callers", "The recent callers of a service, and the results of their calls.")
             .details(
-                "The agent asks all members, which takes up to 3 s if some are silent. Status 403 if the policy does \
-                 not give it the topic `tidings/callers`.",
+                "The agent asks all members, which takes up to 3 s if some are silent, and a second more for each \
+                 1,000 members. Status 403 if the policy does not give it the topic `tidings/callers`.",
             )
-            .with(&[CALLERS_OF])
+            .with(&[CALLERS_OF, CALLERS_SAMPLE])
             .answers::<CallersJson>()
             .fails(&[403]),
         Operation::new(Method::GET, "/v2/rtt", read::rtt)

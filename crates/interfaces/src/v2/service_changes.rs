@@ -12,7 +12,6 @@ use super::query::V2Query;
 use super::read::{at_home_or_abroad, is_wanted, texts_without_age};
 use tidings_agent_runtime::catalog::caller::{CallerMachine, caller, run_for_caller};
 use tidings_agent_runtime::catalog::changes::{Subscription, Topic};
-use tidings_agent_runtime::catalog::index::WatchedSubject;
 use tidings_agent_runtime::catalog::listing::listed;
 use tidings_agent_runtime::http::error_response::{ErrorResponse, check_service};
 use tidings_core::collect::CollectTree as _;
@@ -32,7 +31,7 @@ pub(super) async fn changes(
 ) -> Result<Response, ErrorResponse> {
     check_service(&name)?;
     let place = EventStreamPlace::take(api.http.transport())?;
-    api.http.note_discovery(WatchedSubject::Service(&name));
+    api.http.note_discovery(&name, &query.scope);
     let subscription = api.http.changes.subscribe([Topic::Service(name.as_str().into())].into());
     let (caller, unsent) = (caller(), VecDeque::new());
     let mut source =

@@ -5,8 +5,7 @@ mod readers;
 mod report;
 mod survey;
 
-pub use self::readers::{ServiceReaders, Watcher};
+pub use self::readers::{ScopeLookups, ServiceReaders, Watcher};
 pub(crate) use self::report::answer_questions;
 pub use self::report::{CallRow, CallerReport};
-pub use self::survey::CallerSurvey;
-pub use crate::select::call_window::CALLS_WINDOW;
+pub use self::survey::{ASKED_MAX, CallerSurvey};

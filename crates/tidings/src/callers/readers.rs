@@ -3,12 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::CALLS_WINDOW;
+use serde::{Deserialize, Serialize};
+
 use crate::host::clock::unix_s;
 use tidings_core::records::limits::NAME_BYTES_MAX;
+use tidings_core::shared_sort::SharedSort as _;
+use tidings_core::view::CALLS_WINDOW;
 
-/// The most services whose readers are counted at a time. Clients choose the names.
+/// The most services, with namespace and group, whose readers are counted at a time. Clients choose the names.
 const SERVICES_MAX: usize = 16_384;
+
+/// Stands before the namespace and before the group in a key. No name has it.
+const SEPARATOR: char = '\0';
 
 const MINUTES: usize = CALLS_WINDOW.as_secs() as usize / 60;
 
@@ -18,6 +24,7 @@ pub struct ServiceReaders(Mutex<ReadersByService>);
 
 #[derive(Default, Debug)]
 struct ReadersByService {
+    /// The key for the default scope is the bare name. It also has all watchers.
     all: BTreeMap<Arc<str>, Readers>,
     /// The minute in which unused services were last removed.
     pruned_in: u64,
@@ -28,6 +35,17 @@ struct Readers {
     /// A minute since the Unix epoch, and its lookups.
     lookups: [(u64, u64); MINUTES],
     watchers: u64,
+}
+
+/// The recent lookups of a service in one scope. An empty name is the default, and `*` is any.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ScopeLookups {
+    /// The namespace that they asked for.
+    pub namespace: String,
+    /// The group.
+    pub group: String,
+    /// Their number.
+    pub lookups: u64,
 }
 
 /// Counts as a watcher of a service until it is dropped.
@@ -42,8 +60,10 @@ impl Readers {
 
 impl ServiceReaders {
     /// Counts one lookup.
-    pub fn count_lookup(&self, service: &str) {
-        self.change(service, |readers, now| {
+    pub fn count_lookup(&self, service: &str, (namespace, group): (&str, &str)) {
+        let is_default = namespace.is_empty() && group.is_empty();
+        let scoped = (!is_default).then(|| format!("{service}{SEPARATOR}{namespace}{SEPARATOR}{group}"));
+        self.change(scoped.as_deref().unwrap_or(service), |readers, now| {
             let (minute, count) = &mut readers.lookups[(now % MINUTES as u64) as usize];
             *count = if std::mem::replace(minute, now) == now { *count + 1 } else { 1 };
         });
@@ -55,9 +75,18 @@ impl ServiceReaders {
         Some(Watcher(Arc::clone(self), service.into()))
     }
 
-    /// The recent lookups of a service, and its watchers.
-    pub(super) fn of(&self, service: &str) -> (u64, u64) {
-        self.lock().all.get(service).map_or((0, 0), |readers| (readers.recent_lookups(unix_s() / 60), readers.watchers))
+    /// The recent lookups of a service, the most first, and its watchers.
+    pub(super) fn recent(&self, service: &str) -> (Vec<ScopeLookups>, u64) {
+        let (locked, now) = (self.lock(), unix_s() / 60);
+        let keys = locked.all.range(Arc::<str>::from(service)..).map(|(key, readers)| (key.split(SEPARATOR), readers));
+        let scopes = keys.map_while(|(mut parts, readers)| {
+            parts.next().filter(|name| *name == service)?;
+            let [namespace, group] = [(); 2].map(|()| parts.next().unwrap_or_default().to_owned());
+            Some(ScopeLookups { namespace, group, lookups: readers.recent_lookups(now) })
+        });
+        let mut scopes: Vec<_> = scopes.filter(|scope| scope.lookups > 0).collect();
+        scopes.sort_shared_by_key(|scope| std::cmp::Reverse(scope.lookups));
+        (scopes, locked.all.get(service).map_or(0, |readers| readers.watchers))
     }
 
     fn change(&self, service: &str, change: impl FnOnce(&mut Readers, u64)) -> Option<()> {
@@ -69,7 +98,7 @@ impl ServiceReaders {
         if std::mem::replace(&mut locked.pruned_in, now) != now {
             locked.all.retain(|_, readers| readers.watchers > 0 || readers.recent_lookups(now) > 0);
         }
-        let has_room = locked.all.len() < SERVICES_MAX && service.len() <= NAME_BYTES_MAX;
+        let has_room = locked.all.len() < SERVICES_MAX && service.len() <= 3 * (NAME_BYTES_MAX + 1);
         has_room.then(|| change(locked.all.entry(service.into()).or_default(), now))
     }
 

@@ -1,17 +1,22 @@
 //! The question about calls, and one member's answer. Both are JSON, and readers skip the keys that they do not know.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::ScopeLookups;
 use crate::driver::SharedDriverState;
+use crate::select::clock::Clock;
 use crate::select::key_hash;
 use tidings_core::membership::NodeId;
 use tidings_core::messaging::limits::ANSWER_BYTES_MAX;
 use tidings_core::messaging::{HandlerReply, MessagingEvent, MessagingInput};
 use tidings_core::records::Key;
 use tidings_core::shared_sort::SharedSort as _;
+use tidings_core::view::{CallMisses, CallTally, CallTrouble, ViewControl};
 
 /// The topic of the query. No handler of a program gets it.
 pub(super) const CALLERS_TOPIC: &str = "tidings/callers";
@@ -19,13 +24,10 @@ pub(super) const CALLERS_TOPIC: &str = "tidings/callers";
 /// The room in an answer for all but its rows.
 const FRAME_BYTES: usize = 128;
 
-/// From this number of calls on, the share that has failed is no chance.
-const MANY_CALLS: u64 = 20;
-
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct CallersQuestion {
-    /// Without a service and `instances`, only the [troubled](CallRow::is_troubled) instances are wanted.
+    /// Without a service and `instances`, only the instances with trouble are wanted.
     pub(super) service: Option<Arc<str>>,
     /// Only the instances with these [marks](CallRow::mark).
     pub(super) instances: Vec<u32>,
@@ -42,6 +44,10 @@ pub struct CallerReport {
     pub has_more: bool,
     /// The recent lookups of the service.
     pub lookups: u64,
+    /// The same by namespace and group, the most first.
+    pub scopes: Vec<ScopeLookups>,
+    /// The picks that have found no instance, the latest first.
+    pub misses: Vec<CallMisses>,
     /// The clients that wait for its changes.
     pub watchers: u64,
 }
@@ -67,6 +73,18 @@ pub struct CallRow {
     /// Whether the caller has ejected it, or finds that it keeps failing.
     #[serde(rename = "e")]
     pub is_ejected: bool,
+    /// The failed calls by kind.
+    #[serde(rename = "k", default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failures: BTreeMap<Cow<'static, str>, u64>,
+    /// Whether the calls are too old to show how it is now.
+    #[serde(rename = "o", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_idle: bool,
+    /// The median and the 95th percentile of the latency of its last answers.
+    #[serde(rename = "l", default, skip_serializing_if = "Option::is_none")]
+    pub micros: Option<[u32; 2]>,
+    /// How it is worse than the other instances.
+    #[serde(rename = "t", default, skip_serializing_if = "Option::is_none")]
+    pub trouble: Option<CallTrouble>,
 }
 
 impl CallRow {
@@ -75,14 +93,20 @@ impl CallRow {
         (key_hash(self.id.as_str().as_bytes()) ^ self.owner.0) as u32
     }
 
-    /// Whether the instance is ejected, or at least half of many calls have failed. A few bad keys eject nothing.
+    /// A member of 0.2.0 compares nothing, and names no kinds. For it, half of many failed calls are trouble.
     pub fn is_troubled(&self) -> bool {
-        self.is_ejected || (self.calls >= MANY_CALLS && self.failed >= self.calls.div_ceil(2))
+        let has_failed_uncompared = self.failures.is_empty() && self.calls >= 20 && self.failed >= self.calls / 2;
+        self.trouble.is_some() || self.is_ejected || has_failed_uncompared
     }
 
     /// Sorts the worst rows first.
     pub fn rank(&self) -> impl Ord + use<> {
-        Reverse((self.is_ejected, self.failed.saturating_mul(1_000) / self.calls.max(1), self.calls))
+        Reverse((
+            self.is_ejected,
+            self.is_troubled(),
+            self.failed.saturating_mul(1_000) / self.calls.max(1),
+            self.calls,
+        ))
     }
 }
 
@@ -110,13 +134,12 @@ fn report(question: &CallersQuestion, shared: &SharedDriverState) -> CallerRepor
     let service = question.service.as_deref();
     let (calls, is_whole) = shared.reader.recent_calls(service);
     let all = calls.len();
-    let rows = calls.into_iter().map(|((service, owner, id), tally)| CallRow {
-        service,
-        owner,
-        id,
-        calls: tally.calls,
-        failed: tally.failed,
-        is_ejected: tally.is_ejected,
+    let rows = calls.into_iter().map(|((service, owner, id), tally)| {
+        let mut failures = BTreeMap::new();
+        tally.failures.iter().for_each(|(kind, count)| *failures.entry(Cow::from(*kind)).or_default() += count);
+        let failed = failures.values().sum::<u64>().min(tally.calls);
+        let CallTally { calls, is_ejected, is_idle, micros, trouble, .. } = tally;
+        CallRow { service, owner, id, calls, failed, is_ejected, failures, is_idle, micros, trouble }
     });
     let is_wanted = |row: &CallRow| match &question.instances[..] {
         [] => service.is_some() || row.is_troubled(),
@@ -124,14 +147,28 @@ fn report(question: &CallersQuestion, shared: &SharedDriverState) -> CallerRepor
     };
     let mut rows: Vec<_> = rows.filter(is_wanted).collect();
     rows.sort_shared_by_key(CallRow::rank);
-    let mut bytes = FRAME_BYTES;
-    let fits = |row: &&CallRow| {
-        bytes += json(row).len() + 1;
-        bytes <= question.bytes_max.min(ANSWER_BYTES_MAX)
-    };
-    rows.truncate(rows.iter().take_while(fits).count());
-    let (lookups, watchers) = service.map_or((0, 0), |service| shared.service_counters.readers.of(service));
-    CallerReport { has_more: rows.len() < all || !is_whole, rows, lookups, watchers }
+    let mut misses = ViewControl(&shared.reader).call_counters().recent_misses(service, Clock::start().now());
+    misses.sort_shared_by_key(|misses| misses.ago_s);
+    let (mut scopes, watchers) = service.map_or_default(|service| shared.service_counters.readers.recent(service));
+    let lookups = scopes.iter().map(|scope| scope.lookups).sum();
+    let (all_others, mut room) = (misses.len() + scopes.len(), question.bytes_max.min(ANSWER_BYTES_MAX));
+    room = room.saturating_sub(FRAME_BYTES);
+    room -= keep_within(&mut misses, room / 3);
+    room -= keep_within(&mut scopes, room / 2);
+    keep_within(&mut rows, room);
+    let has_more = rows.len() + misses.len() + scopes.len() < all + all_others || !is_whole;
+    CallerReport { rows, has_more, lookups, scopes, misses, watchers }
+}
+
+/// Keeps the first items that fit into this many bytes of JSON, and returns their size.
+fn keep_within(items: &mut Vec<impl Serialize>, bytes_max: usize) -> usize {
+    let sizes = items.iter().scan(0, |bytes, item| {
+        *bytes += json(item).len() + 1;
+        (*bytes <= bytes_max).then_some(*bytes)
+    });
+    let (kept, bytes) = (1..).zip(sizes).last().unwrap_or_default();
+    items.truncate(kept);
+    bytes
 }
 
 fn json(value: &impl Serialize) -> Vec<u8> {

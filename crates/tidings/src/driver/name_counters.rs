@@ -31,12 +31,12 @@ impl ServiceCounters {
         self.registrations.count(service, if has_succeeded { "success" } else { "failure" });
     }
 
-    pub fn note_discovery(&self, service: &str, is_known: bool) {
+    pub fn note_discovery(&self, service: &str, scope: (&str, &str), is_known: bool) {
         match is_known {
             true => self.discoveries.count(service, ()),
             false => drop(self.discoveries_unknown.fetch_add(1, Ordering::Relaxed)),
         }
-        self.readers.count_lookup(service);
+        self.readers.count_lookup(service, scope);
     }
 
     /// A gauge of owned keys, which counts for as long as it is kept.

@@ -113,10 +113,12 @@ impl Query {
     fn members(&self) -> Result<SortedMap<NodeId, Arc<Member>>, MessagingError> {
         let all = self.registry.members();
         let mut members: Vec<_> = all.iter().filter(|member| member.state.is_present()).collect();
-        if let Some(name) = self.names.iter().find(|name| members.iter().all(|member| *member.name != ***name)) {
+        members.retain(|member| self.names.is_empty() || self.names.contains(&*member.name));
+        // The members are sorted by name.
+        let is_unknown = |name: &&String| members.binary_search_by(|member| (*member.name).cmp(name)).is_err();
+        if let Some(name) = self.names.iter().find(is_unknown) {
             return Err(MessagingError::NoMember(format!("is named {name:?}")));
         }
-        members.retain(|member| self.names.is_empty() || self.names.contains(&*member.name));
         let mut conditions = Vec::from_iter((!self.names.is_empty()).then(|| "is among the named ones".to_owned()));
         if let Some(name) = &self.service {
             let service = self.registry.reader().service(name);

@@ -53,6 +53,11 @@ const RETRIES: MetricFamily = MetricFamily::new(
     "load_balancer_retries",
     "Tries of this program's calls after the first one, by kind.",
 );
+const FAILURES: MetricFamily = MetricFamily::new(
+    MetricKind::Counter,
+    "load_balancer_failures",
+    "Tries of this program's calls that failed or found no instance, by kind.",
+);
 const EJECTIONS: MetricFamily = MetricFamily::new(
     MetricKind::Counter,
     "load_balancer_ejections",
@@ -88,8 +93,9 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSer
     let selections = reader.selections();
     page.family(SELECTIONS);
     let hidden = write_selections(page, &selections);
-    let CallCounters { retries, ejections } = ViewControl(&reader).call_counters();
+    let CallCounters { retries, failures, ejections, .. } = ViewControl(&reader).call_counters();
     write_by_service(page, RETRIES, "kind", retries);
+    write_by_service(page, FAILURES, "kind", failures);
     write_by_service(page, EJECTIONS, "cause", ejections);
     page.family(OWNED_KEYS);
     for (service, keys) in registry.seam().service_counters().owned_keys() {
@@ -100,6 +106,7 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSer
     let own = [
         ("service_registrations_total", registrations.left_out()),
         ("load_balancer_retries_total", retries.left_out()),
+        ("load_balancer_failures_total", failures.left_out()),
         ("load_balancer_ejections_total", ejections.left_out()),
     ];
     for (what, count) in own.into_iter().chain(added.left_out.iter().copied()) {

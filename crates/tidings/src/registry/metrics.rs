@@ -66,6 +66,7 @@ mod tests {
             r#"tidings_limits_hit_total{limit="records"} 0"#,
             r#"service_instances{service_name="web",status="passing"} 4"#,
             r#"load_balancer_retries_total{service_name="web",kind="retry"} 1"#,
+            r#"load_balancer_failures_total{service_name="web",kind="refused"} 1"#,
             r#"load_balancer_ejections_total{service_name="web",cause="refused"} 1"#,
         ] {
             assert!(text.lines().any(|other| other == line), "{line}\n{text}");

@@ -4,14 +4,15 @@
 //! instance's record changes, and are removed with the instance.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use super::call_end::{FailureKind, LastCalls};
 use super::call_window::CallWindow;
 use super::eject::{Cause, Ejector};
 use super::failing::{FailedKeys, FailureScore};
 use super::hash::{decay, instance_hash, pair_hash};
-use super::selector::Selector;
+use super::selector::{Selector, zone_of};
 use tidings_core::membership::{Epoch, NodeId};
 use tidings_core::records::{Endpoint, Key};
 use tidings_core::time::Time;
@@ -155,6 +156,12 @@ impl Candidate {
         InFlight(Arc::clone(&self.call_stats))
     }
 
+    /// Says more of the failure that is reported next than its [`Outcome`](super::Outcome) does.
+    #[doc(hidden)]
+    pub fn note_failure(&self, kind: FailureKind) {
+        self.call_stats.noted_failure.store(kind.code(), Relaxed);
+    }
+
     /// How long calls to the instance take lately, including the waits of calls that got no answer; `None` before the
     /// first measurement.
     pub fn latency(&self) -> Option<Duration> {
@@ -238,7 +245,12 @@ pub(super) struct CallStats {
     pub(super) healthy_since: AtomicU64,
     /// The instance's current weight in smooth weighted round robin, an `i64`.
     pub(super) round_robin_weight: AtomicU64,
+    pub(super) last_calls: LastCalls,
     pub(super) window: CallWindow,
+    /// The code of a [noted](Candidate::note_failure) failure, until that is reported.
+    pub(super) noted_failure: AtomicU8,
+    /// The hash of the instance's zone.
+    pub(super) zone: u64,
     /// The name of the instance's member.
     pub(super) member: Arc<str>,
     /// `None` only in tests.
@@ -251,7 +263,7 @@ impl CallStats {
 
     pub(super) fn of(offered: &ServiceInstance, now: Time) -> Self {
         let (member, id) = (Arc::clone(&offered.member.name), Some(offered.instance.id.clone()));
-        let stats = Self { member, id, ..Self::default() };
+        let stats = Self { member, id, zone: super::key_hash(zone_of(offered).as_bytes()), ..Self::default() };
         stats.window.advance(0, now);
         stats
     }
@@ -271,6 +283,13 @@ impl CallStats {
 
     pub(super) fn pending(&self) -> u32 {
         (self.calls.load(Relaxed) & ((1 << Self::PENDING_BITS) - 1)) as u32
+    }
+
+    /// Keeps the end of a call that still counts as pending.
+    pub(super) fn record_end(&self, started: Time, now: Time, failure: Option<FailureKind>) {
+        let calls = self.calls.load(Relaxed);
+        // The picked calls less the pending ones. The ring needs only the lowest bits.
+        self.last_calls.record((calls >> Self::PENDING_BITS).wrapping_sub(calls), started, now, failure);
     }
 
     /// How often the instance was picked, ever.

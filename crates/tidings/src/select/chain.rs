@@ -131,30 +131,7 @@ impl Chain {
     /// is asked, because the call has tried all instances of one source, and the other sources most likely have the
     /// same instances. Nor is one asked for a key that has no [owner](Call::to_owner) in a source.
     pub fn pick_for(&self, call: &Call) -> Result<Pick, PickError> {
-        let first = match self.sources[0].picker.pick_for(call) {
-            Ok(pick) => {
-                self.record_source(0, None);
-                return Ok(pick);
-            }
-            Err(error) if is_final(&error) => return Err(error),
-            Err(error) => error,
-        };
-        let is_unready =
-            matches!(first, PickError::NotReady | PickError::Alone | PickError::Isolated | PickError::Stopped(_));
-        for (index, source) in self.sources.iter().enumerate().skip(1) {
-            if source.when == When::Unready && !is_unready {
-                continue;
-            }
-            match source.picker.pick_for(call) {
-                Ok(pick) => {
-                    self.record_source(index, Some(&first));
-                    return Ok(pick);
-                }
-                Err(error) if is_final(&error) => break,
-                Err(_) => {}
-            }
-        }
-        Err(first)
+        self.try_pick(call).inspect_err(|error| self.count_miss(error))
     }
 
     fn record_source(&self, now: usize, why: Option<&PickError>) {
@@ -185,6 +162,37 @@ const fn is_final(error: &PickError) -> bool {
 }
 
 impl InstancePicker for Chain {
+    fn try_pick(&self, call: &Call) -> Result<Pick, PickError> {
+        let first = match self.sources[0].picker.try_pick(call) {
+            Ok(pick) => {
+                self.record_source(0, None);
+                return Ok(pick);
+            }
+            Err(error) if is_final(&error) => return Err(error),
+            Err(error) => error,
+        };
+        let is_unready =
+            matches!(first, PickError::NotReady | PickError::Alone | PickError::Isolated | PickError::Stopped(_));
+        for (index, source) in self.sources.iter().enumerate().skip(1) {
+            if source.when == When::Unready && !is_unready {
+                continue;
+            }
+            match source.picker.try_pick(call) {
+                Ok(pick) => {
+                    self.record_source(index, Some(&first));
+                    return Ok(pick);
+                }
+                Err(error) if is_final(&error) => break,
+                Err(_) => {}
+            }
+        }
+        Err(first)
+    }
+
+    fn count_miss(&self, error: &PickError) {
+        self.first().count_miss(error);
+    }
+
     fn pick_for(&self, call: &Call) -> Result<Pick, PickError> {
         Self::pick_for(self, call)
     }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use super::error::SettingError;
 use tidings_core::view::{ViewControl, ViewReader};
 
+use super::call_end::FailureKind;
 use super::candidate::{CallStats, Candidate, LATENCY_DECAY_NANOS};
 use super::failing::ProbeTurns;
 use super::hang::{COMPARE_EVERY, CallWait};
@@ -255,7 +256,7 @@ impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Failures => "failures in a row",
-            Self::Refused => "a refused connection",
+            Self::Refused => "a failed attempt to connect",
             Self::SuccessRate => "a low success rate",
         })
     }
@@ -450,6 +451,7 @@ impl Ejector {
         }
         vitals.record_latency(wait.nanos(), wait.now, LATENCY_DECAY_NANOS);
         vitals.interval_counts.fetch_add(SUCCESS, Relaxed);
+        vitals.record_end(wait.started, wait.now, None);
         if vitals.failures.load(Relaxed) != 0 || !vitals.score.is_clean() || vitals.is_ejected() {
             self.record_recovery(vitals, wait.started);
         }
@@ -471,7 +473,8 @@ impl Ejector {
     #[cold]
     fn record_failure(&self, candidate: &Candidate, outcome: Outcome, wait: CallWait) {
         let vitals = &candidate.call_stats;
-        vitals.window.count_failure();
+        let noted = FailureKind::from_code(vitals.noted_failure.swap(0, Relaxed));
+        self.count_failed_call(vitals, FailureKind::classify(outcome, noted, wait.now.since(wait.started)), wait);
         // A failure changes the latency only if it was slower than usual. Otherwise an instance that fails quickly
         // would look fast and attract calls. Before the first success the usual latency is unknown, so failures do not
         // change it.
@@ -495,6 +498,13 @@ impl Ejector {
         } else {
             self.count_failure(vitals, wait.started, wait.now);
         }
+    }
+
+    /// Counts a failure for the callers' view and the metrics.
+    pub(super) fn count_failed_call(&self, vitals: &CallStats, kind: FailureKind, wait: CallWait) {
+        vitals.window.count_failure(kind);
+        vitals.record_end(wait.started, wait.now, Some(kind));
+        ViewControl(&self.view).call_counters().failures.count(&self.service, kind.label());
     }
 
     /// Counts one more failure in a row. Ejects the instance if these are enough, or if the call was a probe.
@@ -532,6 +542,7 @@ impl Ejector {
         vitals.score.note_wait(wait, vitals.latency(), &vitals.hangs_at, &self.settings);
         let is_hung = wait.shows_hang(vitals, self.watched().iter().map(|other| &**other));
         if is_hung {
+            vitals.window.set_last_failure(FailureKind::TimedOut);
             self.count_failure(vitals, wait.started, wait.now);
         }
     }
@@ -585,6 +596,7 @@ impl Ejector {
         if self.counters.since_sweep.fetch_add(1, Relaxed) < LOGGED_PER_INTERVAL {
             let (service, instance) = (&*self.service, vitals.id.as_ref().map(Key::as_str));
             tracing::info!(target: NODE_LOG, service, instance, member = &*vitals.member,
+                last_failure = vitals.window.last_failure().label(),
                 "this caller ejects an instance for {span:?}, because of {cause}");
         }
     }

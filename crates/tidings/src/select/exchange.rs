@@ -8,12 +8,13 @@ use http_body::Body;
 use http_body_util::Full;
 use tokio::time::Instant;
 
+use super::call_end::FailureKind;
 use super::failover::NoRetryReason;
 use super::http_rules::{is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use super::read_ahead::ReadAhead;
 use super::request_body::{AttemptBody, Boxed, SharedRequestBody, boxed};
 use super::run::within;
-use super::{Call, CallError, Failure, InstancePicker, Outcome, ServiceClient};
+use super::{Call, CallError, Candidate, Failure, InstancePicker, Outcome, ServiceClient};
 
 /// How a try ended. A failure holds the instance's error response, or the reason why there was no response.
 pub(super) type Tried<T, E> = Result<T, Failure<Result<T, E>>>;
@@ -65,7 +66,16 @@ impl Payload {
     }
 
     /// Judges a try that got a response.
-    pub(super) fn answered<T, E>(&self, outcome: Outcome, answer: T) -> Tried<T, E> {
+    pub(super) fn answered<T, E>(
+        &self,
+        by: &Candidate,
+        status: StatusCode,
+        outcome: Outcome,
+        answer: T,
+    ) -> Tried<T, E> {
+        if status.as_u16() >= 500 && outcome != Outcome::Succeeded {
+            by.note_failure(FailureKind::Status5xx);
+        }
         match outcome_of_answer(outcome, matches!(self, Self::Repeatable(_))) {
             Outcome::Succeeded => Ok(answer),
             outcome => Err(Failure::new(outcome, Ok(answer))),
@@ -73,11 +83,13 @@ impl Payload {
     }
 
     /// Judges a try that got no response.
-    pub(super) fn unanswered<T, E>(&self, outcome: Outcome, error: E) -> Tried<T, E> {
+    pub(super) fn unanswered<T, E>(&self, by: &Candidate, outcome: Outcome, error: E) -> Tried<T, E> {
+        // The body of the request failed, for example because a proxy's client hung up. The instance did nothing wrong.
+        if matches!(self, Self::Once(body) if body.is_broken()) {
+            return Err(Failure::Rejected(Err(error)));
+        }
+        by.note_failure(FailureKind::BrokenOff);
         Err(match self {
-            // The body of the request failed, for example because a proxy's client hung up. The instance did nothing
-            // wrong.
-            Self::Once(body) if body.is_broken() => Failure::Rejected(Err(error)),
             // A part of the body was sent, so the request cannot be sent to another instance.
             Self::Once(body) if body.is_taken() => Failure::Failed(Err(error)),
             _ => Failure::new(outcome, Err(error)),

@@ -267,9 +267,9 @@ impl OutgoingRequest {
             Ok(mut answer) => {
                 remove_hop_by_hop(answer.headers_mut());
                 let answer = answer.map(|body| GuardedBody::new(body, Some(instance.in_flight())));
-                self.body.answered(outcome_of(answer.status(), answer.headers()), answer)
+                self.body.answered(instance, answer.status(), outcome_of(answer.status(), answer.headers()), answer)
             }
-            Err(error) => self.body.unanswered(Outcome::of_error(&error), error),
+            Err(error) => self.body.unanswered(instance, Outcome::of_error(&error), error),
         }
     }
 

@@ -22,11 +22,13 @@
 mod adjust;
 pub mod balance;
 pub(crate) mod call;
-pub(crate) mod call_window;
+pub(crate) mod call_end;
+mod call_window;
 mod candidate;
 mod candidate_set;
 pub mod chain;
-mod clock;
+pub(crate) mod clock;
+pub(crate) mod comparison;
 pub mod discovery;
 mod eject;
 mod error;

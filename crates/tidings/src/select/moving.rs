@@ -63,7 +63,7 @@ fn is_unreachable(service: &Service, instance: &InstanceRef) -> Option<bool> {
 /// Passes over the last known good instances, whose members do not answer either.
 fn pick_healthy(picker: &impl InstancePicker, mut call: Call) -> Option<Pick> {
     while call.tries() < Call::TRIES_MAX {
-        let pick = picker.pick_for(&call).ok()?;
+        let pick = picker.try_pick(&call).ok()?;
         if !pick.is_stale() {
             return Some(pick);
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use super::call_end::FailureKind;
 use super::candidate::Candidate;
 use super::clock::Clock;
 use super::eject::Admission;
@@ -121,7 +122,7 @@ impl Pick {
         let vitals = &self.candidate.call_stats;
         if !self.is_hedged {
             if now.since(self.started) >= COMPARE_EVERY {
-                vitals.window.count_failure();
+                self.candidate.ejector.count_failed_call(vitals, FailureKind::TimedOut, self.wait_until(now));
             }
             self.candidate.ejector.judge_wait(vitals, self.wait_until(now));
         }
@@ -145,10 +146,10 @@ impl Pick {
 impl Drop for Pick {
     fn drop(&mut self) {
         let vitals = &self.candidate.call_stats;
-        vitals.end_call();
         if !self.is_finished {
             self.record_cancelled();
         }
+        vitals.end_call();
         if self.is_probe {
             vitals.probe_began_at.store(0, Relaxed);
         }

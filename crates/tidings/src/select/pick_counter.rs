@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError, Wea
 use super::balance::Balancer;
 use super::candidate::{CallStats, InstanceRef};
 use super::clock::Clock;
+use super::comparison::{Link, tallies};
 use super::eject::Ejector;
 use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, Key};
@@ -115,13 +116,13 @@ impl Chooser for PickCounter {
         let ejector = self.ejector.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
         let Some(ejector) = ejector.filter(|_| service.is_none_or(|name| *name == *self.service)) else { return true };
         let (Some(instances), now) = (self.try_lock_instances(), self.clock.now()) else { return false };
-        for (place, KnownInstance { call_stats, .. }) in &instances.known {
-            let [calls, failed] = call_stats.window.recent(call_stats.picked(), now);
-            let is_avoided = ejector.is_avoided(call_stats, now);
-            if calls > 0 || is_avoided {
-                let tally = all.entry((Arc::clone(&self.service), place.owner, place.id.clone())).or_default();
-                (tally.calls, tally.failed) = (tally.calls + calls, tally.failed + failed);
-                tally.is_ejected |= is_avoided;
+        let called = instances.known.iter().filter(|(_, one)| one.call_stats.picked() > 0);
+        let (places, links): (Vec<_>, Vec<_>) = called
+            .map(|(place, one)| (place, Link::new(&one.call_stats, ejector.is_avoided(&one.call_stats, now), now)))
+            .unzip();
+        for (place, tally) in places.into_iter().zip(tallies(&links, now)) {
+            if tally.calls > 0 || tally.is_ejected {
+                all.entry((Arc::clone(&self.service), place.owner, place.id.clone())).or_default().add(tally);
             }
         }
         true

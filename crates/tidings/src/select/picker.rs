@@ -22,7 +22,7 @@ use super::error::{PickError, no_instance_error};
 use super::hash::{SCRAMBLE_STEP, scramble};
 use super::pick::{Pick, TimeSource};
 use super::pick_counter::{KnownInstance, PickCounter, PickedInstances};
-use super::selector::Selector;
+use super::selector::{PublishedSelector, Selector};
 use super::tier::{Choice, TRIES_PER_TIER, Tier, TierRule};
 use crate::host::random::seed_for;
 use tidings_core::time::Time;
@@ -41,9 +41,31 @@ pub trait InstancePicker {
 
     /// Returns 64 random bits, for example for the jitter of a wait.
     fn draw(&self) -> u64;
+
+    /// A pick whose error does not count as a miss, because the call may still find an instance.
+    #[doc(hidden)]
+    fn try_pick(&self, call: &Call) -> Result<Pick, PickError> {
+        self.pick_for(call)
+    }
+
+    /// Counts a call that has given up for lack of an instance.
+    #[doc(hidden)]
+    fn count_miss(&self, _error: &PickError) {}
 }
 
 impl InstancePicker for Picker {
+    fn try_pick(&self, call: &Call) -> Result<Pick, PickError> {
+        self.choose(call, self.clock.now(), TimeSource::Picker)
+    }
+
+    #[cold]
+    fn count_miss(&self, error: &PickError) {
+        if matches!(error, PickError::UnknownService { .. } | PickError::NoHealthy(_) | PickError::NoneSelected(_)) {
+            let selector = PublishedSelector::of(&self.selector).to_string();
+            ViewControl(&self.reader).call_counters().count_miss(&self.name, selector, self.clock.now());
+        }
+    }
+
     fn pick_for(&self, call: &Call) -> Result<Pick, PickError> {
         Self::pick_for(self, call)
     }
@@ -264,7 +286,7 @@ impl Picker {
     /// # Errors
     /// As for [`pick_at`](Self::pick_at).
     pub fn pick_for(&self, call: &Call) -> Result<Pick, PickError> {
-        self.choose(call, self.clock.now(), TimeSource::Picker)
+        self.try_pick(call).inspect_err(|error| self.count_miss(error))
     }
 
     /// Chooses an instance for this call at the time `now`, which must not be earlier than the time of the previous

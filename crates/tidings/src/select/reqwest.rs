@@ -209,11 +209,11 @@ impl NamedRequest {
         match client.execute(request).await {
             Ok(mut answer) => {
                 answer.extensions_mut().insert(Arc::new(instance.in_flight()));
-                self.body.answered(outcome_of(answer.status(), answer.headers()), answer)
+                self.body.answered(instance, answer.status(), outcome_of(answer.status(), answer.headers()), answer)
             }
             // The settings forbid this request, for example with `https_only`. The instance did nothing wrong.
             Err(error) if error.is_builder() => Err(Failure::Rejected(Err(error.into()))),
-            Err(error) => self.body.unanswered(Outcome::of_error(&error), error.into()),
+            Err(error) => self.body.unanswered(instance, Outcome::of_error(&error), error.into()),
         }
     }
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
+use super::call_end::FailureKind;
 use super::candidate::Candidate;
 use super::error::PickError;
 use super::error::SettingError;
@@ -276,13 +277,14 @@ impl<P: InstancePicker> ServiceClient<P> {
         let mut tries = self.failover.begin(call, &self.budget, self.now());
         let mut failed: Option<Option<E>> = None;
         loop {
-            let pick = match moved_to.take().map_or_else(|| self.picker.pick_for(tries.call()), Ok) {
+            let pick = match moved_to.take().map_or_else(|| self.picker.try_pick(tries.call()), Ok) {
                 Ok(pick) => pick,
                 Err(nobody) => {
                     if let Some(wait) = self.wait_after(&nobody, &mut tries) {
                         sleep(wait).await;
                         continue;
                     }
+                    self.picker.count_miss(&nobody);
                     return Err(match failed {
                         None => CallError::NoInstance(nobody),
                         Some(last) => CallError::Failed { tries: tries.made(), why: nobody.into(), last },
@@ -340,7 +342,7 @@ impl<P: InstancePicker> ServiceClient<P> {
         if !tries.may_hedge(&self.budget, self.now()) {
             return first.await;
         }
-        let Ok(mut pick) = self.picker.pick_for(tries.call()) else { return first.await };
+        let Ok(mut pick) = self.picker.try_pick(tries.call()) else { return first.await };
         tries.trying(pick.token());
         pick.mark_hedged();
         pick.candidate().ejector.count_retry("hedge");
@@ -369,7 +371,12 @@ impl<P: InstancePicker> ServiceClient<P> {
         };
         match &ended {
             TryResult::Answered(_) | TryResult::Rejected(_) => pick.finish(Outcome::Succeeded),
-            TryResult::Failed(outcome, _) => pick.finish(*outcome),
+            TryResult::Failed(outcome, error) => {
+                if error.is_none() {
+                    pick.candidate().note_failure(FailureKind::TimedOut);
+                }
+                pick.finish(*outcome);
+            }
             TryResult::Moved(_) => drop(pick),
         }
         ended

@@ -4,16 +4,24 @@ import { HOSTILE, LAPTOP, PHONE, accessible, check, close, headline, live, open,
 import { shot, shows } from './harness.mjs';
 import { NO_CALLERS, StandIn, madeUp } from './stand-in.mjs';
 
-/** An answer in which two of three callers have ejected `broken`, and one has ejected `doubted`. */
+/** An answer in which `broken` fails for two of three callers, and one has ejected `doubted`. */
 function answerAbout(broken, doubted) {
   const count = ({ record, member, member_id }, calls, failed) => {
-    return { service: record.service, instance: record.id, member, member_id, calls, failed };
+    const failures = failed > 0 ? { status_5xx: failed } : {};
+    const { service, id: instance } = record;
+    return { service, instance, member, member_id, calls, failed, failures, median_us: 2000 };
   };
+  const lookups = Object.entries({ '': 1000, '*': 200, test: 7 });
+  const scopes = lookups.map(([namespace, lookups]) => ({ namespace, group: '', lookups }));
   return {
     ...NO_CALLERS,
+    findings: [
+      { ...count(broken), subject: 'instance', is_grave: true, text: `it fails for shop-1, ${HOSTILE}` },
+      { service: 'gone', subject: 'selector', is_grave: false, text: '9 calls have found no instance of gone' },
+    ],
     instances: [
-      { ...count(broken, 300, 90), callers: 3, ejected_by: 2, ejected_at: ['shop-1', HOSTILE], is_avoided: true },
-      { ...count(doubted, 9000, 2), callers: 3, ejected_by: 1, ejected_at: ['shop-3'], is_avoided: false },
+      { ...count(broken, 300, 90), callers: 3, is_avoided: true },
+      { ...count(doubted, 9000, 2), callers: 3, is_avoided: false },
     ],
     calls: [
       { ...count(broken, 100, 50), caller: 'shop-1', ejected: true },
@@ -21,10 +29,9 @@ function answerAbout(broken, doubted) {
       { ...count(broken, 100, 0), caller: 'shop-3', ejected: false },
       { ...count(doubted, 3000, 2), caller: 'shop-3', ejected: true },
     ],
-    agents: [{ member: 'edge-1', lookups: 1200, watchers: 4 }],
+    agents: [{ member: 'edge-1', lookups: 1207, scopes, watchers: 4 }],
     keys_without_owner: [{ service: 'billing', reason: 'a worker is silent' }],
-    not_replied: [{ member: 'old-1', reason: 'its release does not report calls' }],
-    not_replied_count: 1,
+    lacks: '1 of 9 members did not reply: old-1',
   };
 }
 
@@ -38,17 +45,18 @@ export async function callers(browser) {
   await shows(page, '#headline', /^All 40 services are up/, 'all is well while no caller avoids an instance');
 
   standIn.callers = answerAbout(broken, doubted);
-  const named = `${broken.record.id} is listed as healthy, but is ejected by shop-1, ${HOSTILE} (2 of 3 callers)`;
-  await shows(page, '.notice', named, 'a notice names an avoided instance and its callers');
+  await shows(page, '.notice', `it fails for shop-1, ${HOSTILE}`, 'a notice has the finding of the agent');
+  await shows(page, '#troubles', 'is incomplete: 1 of 9', 'the page says what the findings lack');
+  await shows(page, '.notice', '9 calls have found no instance of gone', 'a service need not exist to be missed');
   await shows(page, '.notice', /^billing.*keys without an owner/, 'another one names keys without an owner');
   check(!(await page.textContent('#troubles')).includes(doubted.record.id), 'the verdict is that of the agent');
   check((await headline(page)).startsWith('auth and billing are degraded'), 'neither service is up');
   check(surveys() <= 1 + (performance.now() - began) / 10000, 'the members are asked at most every 10 s');
 
   await page.locator('.pick', { hasText: 'auth' }).click();
-  await shows(page, '.callers tr', /^shop-1 ejected10050\.0 %$/, 'the details have the calls of each caller');
-  await shows(page, '.callers tr', /^edge-11,2004$/, 'the lookups and watchers of each agent');
-  await shows(page, '.callers', '1 member did not reply: old-1', 'and the members that did not reply');
+  await shows(page, '.callers tr', /^shop-1 ejected \(50 status 5xx\)10050\.0 %2 ms$/, 'the details have the calls of each caller');
+  await shows(page, '.callers tr', /^edge-11,2004$/, 'the lookups of this namespace at each agent');
+  await shows(page, '.callers', '1 of 9 members did not reply: old-1', 'and the members that did not reply');
   await accessible(page, 'the callers');
   await shot(page, 'callers-laptop');
 

@@ -8,9 +8,10 @@ import { callers } from './callers.mjs';
 import { DESKTOP, FIRST, HOSTILE, PHONE, accessible, agent, check, close, headline, json, kill } from './harness.mjs';
 import { live, open, running, shot, shows, silence, until } from './harness.mjs';
 import { longNames, navigation } from './lists.mjs';
+import { oddNames, oldData, severalCauses } from './readability.mjs';
 import { StandIn, madeUp } from './stand-in.mjs';
 import { tabs } from './tabs.mjs';
-import { rareVerdicts, verdicts } from './verdicts.mjs';
+import { rareVerdicts, savedView, verdicts } from './verdicts.mjs';
 
 const { WORK, SHOTS, CHROMIUM, PAGE } = process.env;
 
@@ -159,7 +160,7 @@ async function pictureOfTheGuide(browser, node) {
 
 async function aToken(browser) {
   const file = path.join(WORK, 'tokens');
-  fs.writeFileSync(file, '0123456789abcdef read\n', { mode: 0o600 });
+  fs.writeFileSync(file, '0123456789abcdef read\nfedcba9876543210 export\n', { mode: 0o600 });
   const node = agent(5, ['--http-tokens', file]);
   await until(async () => (await json(`${node.url}/livez`)) === null && (await fetch(`${node.url}/livez`).catch(() => null))?.ok, 20000, 'an agent with tokens starts');
   check((await fetch(`${node.url}/v2/view`)).status === 401, 'the interface wants a token');
@@ -175,11 +176,14 @@ async function aToken(browser) {
   await page.fill('#ask-token', 'a token that is wrong'.replaceAll(' ', '-'));
   await page.keyboard.press('Enter');
   await page.waitForFunction(() => /not known/.test(document.getElementById('ask-wrong').textContent));
+  await page.fill('#ask-token', 'fedcba9876543210');
+  await page.keyboard.press('Enter');
+  await shows(page, '#ask[open] #ask-wrong', /only the export/, 'a token that may not read opens the dialog again');
   await page.fill('#ask-token', '0123456789abcdef');
   await page.keyboard.press('Enter');
   await live(page);
   check(await page.evaluate(() => localStorage.length === 0 && document.cookie === '' && sessionStorage.length === 1), 'the token is kept in this tab alone');
-  const other = page.wrong.filter((line) => !line.includes('401'));
+  const other = page.wrong.filter((line) => !/40[13]/.test(line));
   check(other.length === 0, `nothing but the refusals was an error: ${other.join('; ')}`);
   await page.context().close();
 }
@@ -339,6 +343,10 @@ const TESTS = {
   tabs,
   navigation,
   longNames,
+  oldData,
+  oddNames,
+  severalCauses,
+  savedView,
   thousand: aThousand,
 };
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });

@@ -37,8 +37,8 @@ export const joining = (n) => ['--join', `127.0.0.1:${gossipPort(n)}`];
 export function member(command, n, more) {
   const place = ['--cluster', 'page', '--zone', `z${n % 2}`, '--bind', `127.0.0.1:${gossipPort(n)}`];
   const log = fs.openSync(path.join(WORK, `node-${n}.log`), 'a');
-  // The default data directory must not keep the instances of an earlier run.
-  const env = { ...process.env, HOME: WORK, XDG_STATE_HOME: WORK };
+  // The default data directory must not keep the instances of an earlier run. No instance has a server.
+  const env = { ...process.env, HOME: WORK, XDG_STATE_HOME: WORK, TIDINGS_DEFAULT_CHECK: 'false' };
   const child = spawn(TIDINGS, [command, ...place, ...more], { env, stdio: ['ignore', log, log] });
   running.push(child);
   return child;

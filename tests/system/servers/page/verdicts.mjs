@@ -21,6 +21,7 @@ export async function verdicts(browser) {
   const page = await open(browser, here.url, { hash: '#instances' });
   await live(page);
   await weights(page, here);
+  await aWeightAfterACheck(page, here);
   await aFailedCheck(page, here);
   await metadata(page, here);
   await memberTags(page, other);
@@ -38,6 +39,21 @@ async function weights(page, node) {
   await shows(page, '#headline', /^web is down/, 'a service in which no instance gets calls is down');
   await shows(page, '.notice', /its weight is 0.*0 of 2 instances get calls/, 'a notice says why');
   await setWeight('web-1', 1);
+}
+
+async function aWeightAfterACheck(page, node) {
+  await register(node, { Name: 'cart', ID: 'cart-1', Check: { CheckID: 'cart', TTL: '1h', Status: 'passing' } });
+  await register(node, { Name: 'cart', ID: 'cart-2' });
+  await report(node, 'cart', 'critical');
+  await shows(page, '#headline', /^cart is degraded/, 'one of two instances fails its check');
+  await put(node, '/v2/registrations/cart-2/weight?member=*', { weight: 0 });
+  await shows(page, '.notice', /^cart has been down since.* agocart-2 .*weight is 0/, 'the weight is the cause');
+  await put(node, '/v2/registrations/cart-2/maintenance?member=*');
+  await put(node, '/v2/registrations/cart-2/maintenance?member=*', undefined, 'DELETE');
+  const texts = async () => (await json(`${node.url}/v2/history`)).events.map((event) => event.text);
+  await until(async () => (await texts()).some((text) => text.endsWith('healthy, with weight 0')), 5000, 'no calls');
+  await put(node, '/v2/registrations/cart-2/weight?member=*', { weight: 1 });
+  await report(node, 'cart', 'passing');
 }
 
 async function aFailedCheck(page, node) {
@@ -113,4 +129,18 @@ export async function rareVerdicts(browser) {
   await shows(page, '#detail .sum', /^member down gets calls: it is kept/, 'the details say once that one gets calls');
   await close(page);
   standIn.close();
+}
+
+/** An agent that starts alone gives out the instances that it has saved. */
+export async function savedView(browser) {
+  const options = [...joining(54), '--join-policy', 'warn'];
+  const [other, here] = [agent(54, ['--service', 'name=saved,addr=127.0.0.1:8025']), agent(53, options)];
+  await until(async () => (await json(`${here.url}/v2/view`))?.instances.length === 1, 20000, 'it is known');
+  await new Promise((done) => here.child.once('exit', done).kill('SIGTERM'));
+  await kill(other);
+  agent(53, options);
+  await until(async () => (await json(`${here.url}/v2/services`))?.services?.length === 1, 30000, 'it is saved');
+  const page = await open(browser, here.url, { hash: '#services' });
+  await shows(page, '#table tr', /saved/, 'the page lists a saved service');
+  await close(page);
 }

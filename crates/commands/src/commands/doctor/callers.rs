@@ -1,26 +1,35 @@
 //! What the callers of services have found.
 
 use super::{DoctorReport, Grade, NAMED_MAX};
-use crate::commands::callers::{avoidance, not_replied};
+use crate::commands::callers::lacks;
 use tidings_agent_runtime::v2::CallersJson;
 
 pub(super) fn about_callers(report: &mut DoctorReport, answer: &CallersJson) {
-    for one in answer.instances.iter().filter(|one| one.is_troubled).take(NAMED_MAX) {
-        let (count, callers) = (&one.count, avoidance(one));
-        let verb = if one.ejected_by > 0 { " is" } else { ":" };
-        let found = format!("{} of {} on {}{verb} {callers}", count.instance, count.service, count.member);
-        let (grade, cause) = match one.is_avoided {
-            true => (Grade::Wrong, "it is listed as healthy, so look at its log, and let its check find this"),
-            false => (Grade::Warn, "look at the instance, and at the network of these callers"),
+    for finding in answer.findings.iter().take(NAMED_MAX) {
+        let next = match &*finding.subject {
+            "instance" => "it is listed as healthy, so look at its log, and let its check find this",
+            "link" => "look at the network and the firewalls between them",
+            "caller" => "look at these callers, and at their network",
+            "service" => "look at what all its instances depend on",
+            _ => "compare the selector with the instances",
         };
-        report.say(grade, "callers", found, format!("{cause}; tidings callers {}", count.service));
+        let grade = if finding.is_grave { Grade::Wrong } else { Grade::Warn };
+        report.say(grade, "callers", finding.text.clone(), format!("{next}; tidings callers {}", finding.service));
     }
     for keys in answer.keys_without_owner.iter().take(NAMED_MAX) {
         let found = format!("{} has keys without an owner: {}", keys.service, keys.reason);
         report.say(Grade::Wrong, "callers", found, format!("start the missing workers; tidings get {}", keys.service));
     }
-    if !answer.instances.iter().any(|one| one.is_troubled) && answer.keys_without_owner.is_empty() {
-        let missing = not_replied(answer).map(|missing| format!("; {missing}")).unwrap_or_default();
-        report.ok("callers", format!("no caller has ejected an instance{missing}"));
+    let has_findings = !answer.findings.is_empty() || !answer.keys_without_owner.is_empty();
+    // An agent of 0.2.0 gives no findings.
+    let is_judged = has_findings || !answer.instances.iter().any(|one| one.is_troubled);
+    match lacks(answer) {
+        _ if !is_judged => report.say(Grade::Warn, "callers", "some calls fail", "tidings callers lists them"),
+        Some(lacks) if has_findings || answer.not_replied_count * 4 > answer.members_asked => {
+            report.say(Grade::Skipped, "callers", lacks, "");
+        }
+        _ if has_findings => {}
+        Some(lacks) => report.ok("callers", format!("no instance is failing or slow, but {lacks}")),
+        None => report.ok("callers", "no instance is failing or slow"),
     }
 }

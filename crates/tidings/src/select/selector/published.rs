@@ -1,5 +1,6 @@
 //! The conditions of a selector, in the form in which workers publish them.
 
+use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -56,5 +57,24 @@ impl PublishedSelector {
             filter: self.filter.map(|text| text.parse().map(Arc::new)).transpose().ok()?,
             ..Selector::new()
         })
+    }
+}
+
+/// The conditions, as in `version=^2 tag=canary`. It is empty if there is none.
+impl fmt::Display for PublishedSelector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let single = [
+            ("namespace", Some(&*self.namespace)),
+            ("group", Some(&*self.group)),
+            ("version", self.version.as_deref()),
+            ("protocol", self.protocol.as_deref()),
+            ("port", self.port.as_deref()),
+            ("id", self.id.as_deref()),
+            ("filter", self.filter.as_deref()),
+        ];
+        let named = single.into_iter().chain(self.tags.iter().map(|tag| ("tag", Some(&**tag))));
+        let named = named.filter_map(|(key, value)| Some(format!("{key}={}", value.filter(|it| !it.is_empty())?)));
+        let meta = self.meta.iter().map(|(key, value)| format!("meta.{key}={value}"));
+        f.write_str(&named.chain(meta).collect::<Vec<_>>().join(" "))
     }
 }

@@ -1,12 +1,15 @@
 //! What a caller says about an instance as time passes.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::time::Duration;
 
 use tidings::internal::CallRow;
 use tidings::select::balance::RoundRobin;
 use tidings::select::{Ejection, Picker};
 use tidings::simulation::Simulation;
-use tidings::{Call, Instance, Outcome, Registry};
+use tidings::{Call, Failure, Instance, Outcome, Registry};
 use tokio::time::sleep;
 
 use super::{idle, ms, secs};
@@ -28,7 +31,7 @@ fn with_instances(count: u16, history: impl AsyncFnOnce(Registry) + 'static) -> 
 
 /// What `doctor` is told.
 async fn troubled(member: &Registry) -> Vec<CallRow> {
-    let survey = member.seam().survey_callers(None).await.unwrap();
+    let survey = member.seam().survey_callers(None, 10).await.unwrap();
     survey.reports.into_iter().flat_map(|(_, report)| report.rows).collect()
 }
 
@@ -89,5 +92,105 @@ fn long_calls_are_no_trouble() {
             sleep(ms(600)).await;
         }
         assert_eq!(troubled(&member).await, []);
+    });
+}
+
+/// How a call ends, given its port and its number.
+type Answer = fn(u16, u64) -> (Duration, Outcome);
+
+/// Makes 20 calls a second for 100 s, and returns the id and the cause of each trouble that was seen beyond chance.
+fn troubles(zone_of_first: &'static str, answer: Answer) -> BTreeSet<(u16, String)> {
+    let found = Rc::new(RefCell::new(BTreeSet::new()));
+    let seen = Rc::clone(&found);
+    with_instances(0, async move |member| {
+        let register = async |port: u16, zone| {
+            let instance = Instance::on_port("web", port).unwrap().with_id(&port.to_string()).with_zone(zone);
+            member.register(instance).await.unwrap().keep();
+        };
+        for port in 1..=6 {
+            register(port, if port == 1 { zone_of_first } else { "near" }).await;
+        }
+        let picker = Picker::new(member.reader(), "web").with_balancer(Box::new(RoundRobin::default()));
+        for number in 0..2_000 {
+            let pick = picker.pick().unwrap();
+            let (took, outcome) = answer(pick.address().port, number);
+            tokio::spawn(async move {
+                sleep(took).await;
+                pick.finish(outcome);
+            });
+            sleep(ms(50)).await;
+            if number == NEW_FROM {
+                register(7, "near").await;
+            }
+            for row in if number % 20 == 0 { troubled(&member).await } else { Vec::new() } {
+                let trouble = row.trouble.filter(|trouble| trouble.calls >= 3);
+                seen.borrow_mut().extend(trouble.map(|it| (row.id.as_str().parse().unwrap(), it.cause.to_string())));
+            }
+        }
+    });
+    found.take()
+}
+
+/// The call after which the instance 7 is added.
+const NEW_FROM: u64 = 200;
+
+fn random(number: u64) -> u64 {
+    tidings::select::key_hash(&number.to_le_bytes())
+}
+
+#[test]
+fn an_instance_is_slow_or_failing_beside_the_others() {
+    let slow = |port, _| (ms(if port == 1 { 400 } else { 2 }), Outcome::Succeeded);
+    assert_eq!(troubles("near", slow), [(1, "slow".to_owned())].into());
+    assert_eq!(troubles("far", slow), [(1, "slow".to_owned())].into());
+    let failing = |port, _| (ms(2), if port == 2 { Outcome::TurnedAway } else { Outcome::Succeeded });
+    assert_eq!(troubles("near", failing), [(2, "turned_away".to_owned())].into());
+    let often =
+        |port, number| (ms(2), if port == 2 && random(number) % 10 < 3 { Outcome::Failed } else { Outcome::Succeeded });
+    assert_eq!(troubles("near", often), [(2, "failed".to_owned())].into());
+}
+
+#[test]
+fn long_calls_distance_warming_up_and_rare_failures_are_no_trouble() {
+    let cases: [Answer; 5] = [
+        |_, _| (secs(1), Outcome::Succeeded),
+        |_, number| (ms(random(number) % 30_000), Outcome::Succeeded),
+        |port, _| (ms(if port == 1 { 150 } else { 2 }), Outcome::Succeeded),
+        |port, number| (ms(if port == 7 && number < NEW_FROM + 800 { 400 } else { 2 }), Outcome::Succeeded),
+        |_, number| (ms(2), if random(number).is_multiple_of(100) { Outcome::Failed } else { Outcome::Succeeded }),
+    ];
+    for (index, answer) in cases.into_iter().enumerate() {
+        assert_eq!(troubles("far", answer), BTreeSet::new(), "case {index}");
+    }
+}
+
+#[test]
+fn long_polls_that_the_caller_ends_are_no_trouble() {
+    with_instances(2, async |member| {
+        let client = member.service("web");
+        for number in 0..60 {
+            let pick = client.pick().unwrap();
+            sleep(secs(1)).await;
+            if number % 3 != 2 {
+                pick.finish(Outcome::Succeeded);
+            }
+        }
+        assert_eq!(troubled(&member).await, []);
+    });
+}
+
+#[test]
+fn a_call_that_waits_for_an_instance_is_a_miss_only_if_it_gives_up() {
+    with_instances(0, async |member| {
+        let client = member.service("web").with_deadline(secs(2));
+        let call = async || client.call(Call::new(), async |_| Ok::<_, Failure<()>>(())).await.is_ok();
+        assert!(!call().await);
+        let register = async {
+            sleep(secs(1)).await;
+            member.register(Instance::on_port("web", 1).unwrap()).await.unwrap().keep();
+        };
+        assert!(tokio::join!(call(), register).0);
+        let survey = member.seam().survey_callers(None, 10).await.unwrap();
+        assert_eq!(survey.reports[0].1.misses[0].count, 1);
     });
 }
