@@ -126,6 +126,9 @@ pub struct CallTrouble {
     /// Whether the caller's calls fail at the other instances too.
     #[serde(rename = "a")]
     pub are_alike: bool,
+    /// Whether calls have timed out at this instance, and at no other.
+    #[serde(rename = "t")]
+    pub times_out_alone: bool,
     /// For a slow instance: its latency, and that of the others.
     #[serde(rename = "l")]
     pub micros: [u32; 2],

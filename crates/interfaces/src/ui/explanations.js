@@ -1,6 +1,7 @@
 // Reads why a member or an instance is in its state, the values of a member, and the callers of a service.
 
 import { draw } from './draw.js';
+import { known } from './known.js';
 import { CALLERS_EVERY, READ_EVERY, link, read, why } from './requests.js';
 import { MINUTE } from './text.js';
 
@@ -31,5 +32,7 @@ export const valuesOfMember = ({ id, word }) => explanation(`/values?member=${en
 
 export const callersOf = (service) => explanation(`/callers?service=${encodeURIComponent(service)}`, '', CALLERS_EVERY);
 
-export const explanationOfInstance = ({ memberId, record, state }) =>
+/** The agent cannot explain a saved instance, whose member it has not met. */
+export const explanationOfInstance = ({ memberId, origin, record, state }) =>
+  (origin || known.members.has(memberId) || undefined) &&
   explanation(`${pathOfMember(memberId)}/instances/${encodeURIComponent(record.id)}/explain`, state);

@@ -104,7 +104,7 @@ impl<'a> Link<'a> {
             cause: SLOW.into(),
             calls: slow.len() as u32,
             micros: [slow[slow.len() / 2], usual].map(micros),
-            are_alike: false,
+            ..CallTrouble::default()
         })
     }
 }
@@ -148,15 +148,20 @@ pub(super) fn tallies(links: &[Link<'_>], now: Time) -> Vec<CallTally> {
         zone if zone.called > 1 => link.slow(zone.get()?, MARGIN),
         _ => link.slow(anywhere.get()?, FAR_MARGIN),
     };
+    let recent = |link: &Link<'_>| link.stats.window.recent(link.stats.picked(), now);
+    let has_timeouts = |link: &&Link<'_>| recent(link).1.iter().any(|(kind, _)| *kind == FailureKind::TimedOut.label());
+    let with_timeouts = links.iter().filter(has_timeouts).count();
     let tally = |link: &Link<'_>| {
-        let (calls, failures) = link.stats.window.recent(link.stats.picked(), now);
+        let (calls, failures) = recent(link);
+        let trouble = link.failing(usual_share, are_alike).or_else(|| slow(link));
+        let times_out_alone = with_timeouts == 1 && has_timeouts(&link);
         CallTally {
             calls,
             failures,
             is_ejected: link.is_ejected,
             is_idle: link.present.is_empty(),
             micros: link.percentile(50).zip(link.percentile(95)).map(|(median, high)| [median, high].map(micros)),
-            trouble: link.failing(usual_share, are_alike).or_else(|| slow(link)),
+            trouble: trouble.map(|trouble| CallTrouble { times_out_alone, ..trouble }),
         }
     };
     links.iter().map(tally).collect()

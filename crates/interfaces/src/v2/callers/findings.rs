@@ -38,8 +38,9 @@ pub(super) fn findings(
         let blind = callers(&everywhere);
         let rows: Vec<_> = rows.into_iter().copied().filter(|(caller, _)| !blind.contains(caller)).collect();
         found.extend(about_service(survey, everywhere, &rows, owners));
+        let is_sole_trouble = rows.iter().filter(|(_, row)| row.is_troubled()).count() == 1;
         let by_instance = group_by(&rows, |(_, row)| (row.owner, &row.id)).into_values();
-        found.extend(by_instance.filter_map(|rows| about_instance(survey, &rows, owners)));
+        found.extend(by_instance.filter_map(|rows| about_instance(survey, &rows, is_sole_trouble, owners)));
     }
     let recent = misses.iter().filter(|one| one.last_ago_ms < MISSED_WITHIN_MS);
     let by_selector = group_by(recent, |one| (&one.service, &one.selector)).into_values();
@@ -65,7 +66,8 @@ fn about_service(
         let by_caller = group_by(troubled, |(caller, _)| *caller).into_values();
         troubled = by_caller.filter(|rows| is_beyond_chance(rows, 2 * BAD_CALLS_MIN)).flatten().collect();
     }
-    let (cause, by, service) = (cause(&troubled)?, callers(&troubled), Arc::clone(&first.service));
+    let cause = cause(&troubled).filter(|_| is_beyond_chance(&troubled, BAD_CALLS_MIN))?;
+    let (by, service) = (callers(&troubled), Arc::clone(&first.service));
     let which = format!("{} of {} instances of {service}", instances.len(), owners.count_healthy(&service));
     let (share, why, by) = (share(by.len(), failing + sound), words(cause), names(by));
     let (subject, text) = match is_for_most || failed_share(&witnesses) * 3.0 > failed_share(&troubled) {
@@ -86,6 +88,7 @@ fn failed_share(rows: &[CallerRow<'_>]) -> f64 {
 fn about_instance(
     survey: &CallerSurvey,
     rows: &[&CallerRow<'_>],
+    is_sole_trouble: bool,
     owners: &mut InstanceOwners<'_>,
 ) -> Option<CallFindingJson> {
     let mut troubled: Vec<_> = rows.iter().copied().copied().filter(|(_, row)| row.is_troubled()).collect();
@@ -94,9 +97,11 @@ fn about_instance(
     let is_slow = cause(&troubled) == Some(SLOW);
     let voters = rows.iter().filter(|(_, row)| !is_slow || row.micros.is_some() || row.is_troubled()).count();
     let is_for_most = troubled.len() * 2 > voters && survey.has_all_calls_to(row);
+    // After one timeout, a caller avoids the instance for a minute. So a cut link has no more evidence than that.
+    let is_cut = is_sole_trouble && voters > 1 && row.trouble.as_ref().is_some_and(|it| it.times_out_alone);
     // Among many callers, a few single failures are chance too.
-    troubled.retain(|one| is_for_most || is_beyond_chance(&[*one], BAD_CALLS_MIN));
-    let cause = cause(&troubled)?;
+    troubled.retain(|one| is_for_most || is_cut || is_beyond_chance(&[*one], BAD_CALLS_MIN));
+    let cause = cause(&troubled).filter(|_| is_cut || is_beyond_chance(&troubled, BAD_CALLS_MIN))?;
     let slow = troubled.iter().filter_map(|(_, row)| row.trouble.as_ref()).find(|it| it.cause == SLOW && cause == SLOW);
     let (verb, why) = match slow.map(|it| it.micros.map(|micros| f64::from(micros) / 1e3)) {
         Some([own, usual]) => ("is slow", format!("{own:.0} ms, against {usual:.1} ms at the others")),
@@ -138,11 +143,11 @@ fn is_beyond_chance(troubled: &[CallerRow<'_>], bad_calls_min: u64) -> bool {
     bad_calls.fold(0, u64::saturating_add) >= bad_calls_min || troubled.iter().any(|(_, row)| row.is_ejected)
 }
 
-/// The commonest cause; `None` if the trouble may be chance.
+/// The commonest cause.
 fn cause<'a>(troubled: &[CallerRow<'a>]) -> Option<&'a str> {
     let causes = troubled.iter().map(|(_, row)| row.trouble.as_ref().map_or("failed", |it| &*it.cause));
     let commonest = group_by(causes, |cause| *cause).into_iter().max_by_key(|(_, same)| same.len());
-    commonest.map(|(cause, _)| cause).filter(|_| is_beyond_chance(troubled, BAD_CALLS_MIN))
+    commonest.map(|(cause, _)| cause)
 }
 
 fn callers<'a, 'r: 'a>(rows: impl IntoIterator<Item = &'a CallerRow<'r>>) -> BTreeSet<&'r Arc<str>> {
