@@ -51,8 +51,10 @@ class Fleet:
         self.agent.register(service, str(port), port=port, **more)
 
     def keep_calling(self, services):
-        start = self.machine.start
-        callers = [start(name, *words, env={"TIDINGS_NAME": name}, takes_input=True) for name, words in self.commands.items()]
+        callers = [
+            self.machine.start(name, *words, env={"TIDINGS_NAME": name}, takes_input=True)
+            for name, words in self.commands.items()
+        ]
         for caller in callers:
             caller.wait_for_line("(?m)^ready$", 60)
             warm_up(caller, services[0])

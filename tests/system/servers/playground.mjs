@@ -195,7 +195,8 @@ try {
   await report(page, 'conflict');
   check(!await page.locator('.chosen').count(), 'no point is green unless every goal is met');
   await report(page, 'tune');
-  check(await page.locator('svg text', { hasText: 'false reports, per month' }).count() === 1, "an axis has its goal's unit");
+  const axes = page.locator('svg text', { hasText: 'false reports, per month' });
+  check(await axes.count() === 1, "an axis has its goal's unit");
   await page.getByRole('heading', { name: 'By machine_pause' }).waitFor();
   check(await page.locator('svg text', { hasText: 'in use' }).count() === 3, 'each plot has the settings in use');
 } finally {

@@ -84,7 +84,8 @@ function callsOfInstance(sum, rows) {
     : `${shown(sum.instance)} on ${shown(sum.member)}`;
   const line = (who, verdict, row) => {
     const mark = verdict ? el('b', 'word-critical', ` ${verdict}`) : null;
-    const kinds = Object.entries(row.failures ?? {}).map(([kind, n]) => `${number(n)} ${shown(kind).replace('_', ' ')}`);
+    const inWords = ([kind, n]) => `${number(n)} ${shown(kind).replace('_', ' ')}`;
+    const kinds = Object.entries(row.failures ?? {}).map(inWords);
     const failures = kinds.length > 0 ? el('span', 'quiet', ` (${kinds.join(', ')})`) : null;
     const median = row.median_us === undefined ? '' : span(row.median_us / 1000);
     return tableRow(el('span', '', who, mark, failures), number(row.calls), failedShare(row), median);

@@ -42,7 +42,8 @@ function instanceList(all) {
 }
 
 function callsAndPlace(instance) {
-  const parts = [`gets ${instance.getsCalls ? '' : 'no '}calls`, instance.zone, !hasDefaultId(instance) && label(instance)];
+  const calls = `gets ${instance.getsCalls ? '' : 'no '}calls`;
+  const parts = [calls, instance.zone, !hasDefaultId(instance) && label(instance)];
   return ` · ${parts.filter(Boolean).join(' · ')}`;
 }
 

@@ -22,7 +22,8 @@ export function facts() {
 
 /** The verdict of the callers is older than the view, so it counts only while the instance is healthy. */
 function withFindings(instances) {
-  const byPlace = new Map(known.findings.flatMap((finding) => finding.places.map((place) => [place, finding])).reverse());
+  const gravestLast = known.findings.toReversed();
+  const byPlace = new Map(gravestLast.flatMap((finding) => finding.places.map((place) => [place, finding])));
   return instances.map((instance) => {
     const finding = !instance.out && byPlace.get(instance.key);
     if (!finding) return instance;

@@ -54,7 +54,8 @@ export async function callers(browser) {
   check(surveys() <= 1 + (performance.now() - began) / 10000, 'the members are asked at most every 10 s');
 
   await page.locator('.pick', { hasText: 'auth' }).click();
-  await shows(page, '.callers tr', /^shop-1 ejected \(50 status 5xx\)10050\.0 %2 ms$/, 'the details have the calls of each caller');
+  const row = /^shop-1 ejected \(50 status 5xx\)10050\.0 %2 ms$/;
+  await shows(page, '.callers tr', row, 'the details have the calls of each caller');
   await shows(page, '.callers tr', /^edge-11,2004$/, 'the lookups of this namespace at each agent');
   await shows(page, '.callers', '1 of 9 members did not reply: old-1', 'and the members that did not reply');
   await accessible(page, 'the callers');

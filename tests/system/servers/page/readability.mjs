@@ -38,7 +38,8 @@ export async function oddNames(browser) {
   const standIn = new StandIn(process.env.PAGE, madeUp(3));
   const records = standIn.instances.map(({ record }) => record);
   records.slice(0, 3).forEach((record, n) => {
-    Object.assign(record, { service: 'checkout', id: `checkout-service-deployment-7f9c4d8b6-with-a-long-name-x2k9${n}` });
+    record.service = 'checkout';
+    record.id = `checkout-service-deployment-7f9c4d8b6-with-a-long-name-x2k9${n}`;
   });
   Object.assign(records[3], { service: HEBREW, tags: ['v1'] });
   Object.assign(records[4], { service: `${'a'.repeat(20)}${FAMILY}${'b'.repeat(9)}`, tags: ['v10'] });
