@@ -178,3 +178,17 @@ fn a_read_token_sees_the_lookups_and_watchers_of_each_agent_and_the_silent_membe
     until("c is forgotten", || output(&mut tidings_at(&http, &["forget", "c"])).0 == Some(0));
     until("c is still missing", || view()["not_replied"] == json!([{ "member": "c", "reason": "it is down" }]));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn two_slow_calls_of_a_single_caller_are_a_finding() {
+    let (_a, http) = agent_with_instances();
+    let shop = program(&http, "shop").await;
+    let picker = Picker::new(shop.reader(), "web").with_balancer(Box::new(RoundRobin::default()));
+    eventually("it knows all instances", async || picker.candidates().is_ok_and(|all| all.len() == 3)).await;
+    let (slow, fast): (Vec<_>, Vec<_>) = (0..30).map(|_| picker.pick().unwrap()).partition(|it| it.address().port == 2);
+    fast.into_iter().for_each(|pick| pick.finish(Outcome::Succeeded));
+    let slow: Vec<_> = slow.into_iter().take(2).collect();
+    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    slow.into_iter().for_each(|pick| pick.finish(Outcome::Succeeded));
+    until_line(&http, &["doctor"], &["warn", "w2 of web on a is slow"]);
+}

@@ -1,7 +1,8 @@
 //! A store that keeps each document on two workers in different zones, in memory.
 //!
-//! Start six workers, two in each zone: `TIDINGS_ZONE=a cargo run --example documents --features http`. Then
-//! `tidings owner documents 7` shows the workers of shard 7. Any member can read and write with [`exchange`].
+//! Start `tidings dev`, and then six workers, two in each zone:
+//! `TIDINGS_ZONE=a cargo run --example documents --features http`. `tidings owner documents 7` shows the workers of
+//! shard 7. Any member can read and write with [`exchange`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -170,6 +171,7 @@ pub async fn worker(
 
 #[tokio::main]
 async fn main() -> Result<(), Failed> {
+    tracing_subscriber::fmt().init();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     worker(Builder::from_env()?, listener, Duration::from_secs(120)).await
 }

@@ -51,7 +51,7 @@ pub(super) async fn run(args: CallersArgs, output: &Output) -> Result<(), CliFai
         rows: &answer.calls,
         columns: CALLS,
         nothing: match args.service {
-            _ if !answer.misses.is_empty() => "no call in trouble has reached an instance",
+            _ if !answer.misses.is_empty() => "some calls have found no instance",
             Some(_) => "no program with the library has called this service lately; tidings services lists the names",
             None => "no instance is failing or slow; name a service to see all its calls",
         },

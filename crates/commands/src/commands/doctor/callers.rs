@@ -11,7 +11,7 @@ pub(super) fn about_callers(report: &mut DoctorReport, answer: &CallersJson) {
             "link" => "look at the network and the firewalls between them",
             "caller" => "look at these callers, and at their network",
             "service" => "look at what all its instances depend on",
-            _ => "compare the selector with the instances",
+            _ => "check the name and the selector in these callers",
         };
         let grade = if finding.is_grave { Grade::Wrong } else { Grade::Warn };
         report.say(grade, "callers", finding.text.clone(), format!("{next}; tidings callers {}", finding.service));

@@ -12,6 +12,9 @@ use tidings_core::view::NO_INSTANCE;
 /// Fewer bad calls are chance, unless they have caused an ejection.
 const BAD_CALLS_MIN: u64 = 3;
 
+/// A caller tries a slow instance only about once a minute.
+const SLOW_CALLS_MIN: u64 = 2;
+
 /// Misses are a finding for this long after the last.
 const MISSED_WITHIN_MS: u64 = 30_000;
 
@@ -99,9 +102,10 @@ fn about_instance(
     let is_for_most = troubled.len() * 2 > voters && survey.has_all_calls_to(row);
     // After one timeout, a caller avoids the instance for a minute. So a cut link has no more evidence than that.
     let is_cut = is_sole_trouble && voters > 1 && row.trouble.as_ref().is_some_and(|it| it.times_out_alone);
+    let bad_calls_min = if is_slow { SLOW_CALLS_MIN } else { BAD_CALLS_MIN };
     // Among many callers, a few single failures are chance too.
-    troubled.retain(|one| is_for_most || is_cut || is_beyond_chance(&[*one], BAD_CALLS_MIN));
-    let cause = cause(&troubled).filter(|_| is_cut || is_beyond_chance(&troubled, BAD_CALLS_MIN))?;
+    troubled.retain(|one| is_for_most || is_cut || is_beyond_chance(&[*one], bad_calls_min));
+    let cause = cause(&troubled).filter(|_| is_cut || is_beyond_chance(&troubled, bad_calls_min))?;
     let slow = troubled.iter().filter_map(|(_, row)| row.trouble.as_ref()).find(|it| it.cause == SLOW && cause == SLOW);
     let (verb, why) = match slow.map(|it| it.micros.map(|micros| f64::from(micros) / 1e3)) {
         Some([own, usual]) => ("is slow", format!("{own:.0} ms, against {usual:.1} ms at the others")),

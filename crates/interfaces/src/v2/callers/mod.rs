@@ -170,7 +170,7 @@ fn not_replied(survey: &CallerSurvey) -> Vec<NotRepliedJson> {
 fn what_lacks(not_replied: &[NotRepliedJson], asked: usize, not_asked: usize) -> Option<String> {
     let by_reason = group_by(not_replied, |one| &one.reason).into_iter();
     let by_reason: Vec<_> =
-        by_reason.map(|(why, some)| format!("{} ({why})", names(some.iter().map(|one| &one.member)))).collect();
+        by_reason.map(|(why, some)| format!("{} (reason: {why})", names(some.iter().map(|one| &one.member)))).collect();
     let silent = (!not_replied.is_empty())
         .then(|| format!("{} of {asked} members did not reply: {}", not_replied.len(), by_reason.join("; ")));
     let sample = (not_asked > 0).then(|| format!("this is a sample: {not_asked} members were not asked"));
