@@ -380,7 +380,8 @@ fn while_a_link_stays_cut_the_helpers_are_seldom_asked() {
     let helpers = bench.detector.prober.settings.indirect_probes;
     assert!(asked(&acts).len() >= helpers);
     let acts = bench.run(after(120_000), |id| id != cut, |_, _| Some((6, 6)));
-    assert!((5..=20).contains(&(asked(&acts).len() / helpers)), "{:?}", asked(&acts));
+    // Each further suspicion asks only the helper that has reached the member before.
+    assert!((5..=20).contains(&asked(&acts).len()), "{:?}", asked(&acts));
     assert!(acts.iter().all(|act| !matches!(act, DetectorAction::PublishFailure { .. })));
 }
 

@@ -653,7 +653,9 @@ impl Ejector {
     /// Sets the candidates whose ejections are counted and whose success rates are compared.
     pub(super) fn replace_candidates(&self, candidates: &[Arc<Candidate>]) {
         let causes = [Cause::Failures, Cause::Refused, Cause::SuccessRate];
-        ViewControl(&self.view).call_counters().ejections.prepare(&self.service, causes.map(Cause::label));
+        let counters = ViewControl(&self.view).call_counters();
+        counters.ejections.prepare(&self.service, causes.map(Cause::label));
+        counters.failures.prepare(&self.service, FailureKind::ALL.map(FailureKind::label));
         let mut watched = self.watched();
         *watched = candidates.iter().map(|candidate| Arc::clone(&candidate.call_stats)).collect();
         self.count(&watched);
