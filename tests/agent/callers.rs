@@ -187,8 +187,7 @@ async fn two_slow_calls_of_a_single_caller_are_a_finding() {
     eventually("it knows all instances", async || picker.candidates().is_ok_and(|all| all.len() == 3)).await;
     let (slow, fast): (Vec<_>, Vec<_>) = (0..30).map(|_| picker.pick().unwrap()).partition(|it| it.address().port == 2);
     fast.into_iter().for_each(|pick| pick.finish(Outcome::Succeeded));
-    let slow: Vec<_> = slow.into_iter().take(2).collect();
-    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
-    slow.into_iter().for_each(|pick| pick.finish(Outcome::Succeeded));
+    let late = picker.clock().now() + std::time::Duration::from_secs(2);
+    slow.into_iter().take(2).for_each(|pick| pick.finish_at(Outcome::Succeeded, late));
     until_line(&http, &["doctor"], &["warn", "w2 of web on a is slow"]);
 }
