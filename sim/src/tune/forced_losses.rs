@@ -123,22 +123,14 @@ impl LossOccasion<'_> {
 pub(super) fn measure(
     scenario: &Scenario,
     occasion: LossOccasion<'_>,
-    paused_share: f64,
     wish: f64,
     seed: u64,
 ) -> Result<Option<ForcedLossFigures>, String> {
-    // A paused helper fails a probe as a lost packet does.
-    let failing = failing_share(scenario, seed).map(|lost| lost + paused_share);
+    let failing = failing_share(scenario, seed);
     let Some(failing) = failing.filter(|failing| occasion.has_limit(scenario, *failing)) else { return Ok(None) };
     let mut all = (LOSSES_MIN..=LOSSES_MAX).map(|losses| occasion.without_ejections(failing, losses));
     let planned = all.find(|figures| figures.ejections_below() <= Some(wish.max(WISH_MIN) * SHARE_OF_WISH));
     planned.map(|planned| occasion.run(scenario, planned, seed)).transpose()
-}
-
-/// The share of the members that are paused at a random moment.
-pub(super) fn paused_share(scenario: &Scenario) -> f64 {
-    let paused = |step: &Step| Some(paused_at_random(step)? as f64 * step.lasts?.0.div_duration_f64(step.every?.0));
-    scenario.timeline.iter().filter_map(|step| paused(step.get_ref())).sum::<f64>() / scenario.topology.nodes as f64
 }
 
 /// An upper limit for the share of probes whose answer is lost or late.
@@ -183,12 +175,11 @@ mod tests {
     #[test]
     fn the_default_settings_eject_less_than_once_a_month_unless_losses_come_in_bursts() {
         let mut lossy = scenario(10, "1%", "");
-        let figures = measure(&lossy, LossOccasion::Packet(30.0), 0.0, 1.0, 1)
-            .expect("it runs")
-            .expect("the losses are independent");
+        let figures =
+            measure(&lossy, LossOccasion::Packet(30.0), 1.0, 1).expect("it runs").expect("the losses are independent");
         assert!(figures.ejections_below().is_some_and(|limit| limit <= 0.1), "{figures:?}");
         lossy.topology.network = crate::world::link::Preset::Mobile;
-        assert!(measure(&lossy, LossOccasion::Packet(30.0), 0.0, 1.0, 1).expect("it runs").is_none());
+        assert!(measure(&lossy, LossOccasion::Packet(30.0), 1.0, 1).expect("it runs").is_none());
     }
 
     /// Prints each rate by brute force beside the lowest limit that any number of forced losses gives.

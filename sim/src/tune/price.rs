@@ -41,7 +41,9 @@ pub(super) fn assumptions(scenario: &Scenario) -> String {
     let added = scenario.timeline.iter().filter_map(|step| step.get_ref().loss).map(|loss| loss.0);
     let loss = added.fold(network.base.loss.0, f64::max);
     let pauses = |kind: PauseKind, what, flag| match kind.lengths(scenario).max() {
-        Some(longest) => format!("{what} pause for up to {} ms, and run between two pauses", longest.as_millis()),
+        Some(longest) => {
+            format!("{what} pause for up to {} ms, one at a time, and run in between", longest.as_millis())
+        }
         None => format!("{what} never pause (name pauses with {flag})"),
     };
     let losses = if network.base.burst.is_some() { "loss in bursts" } else { "independent loss" };

@@ -70,8 +70,7 @@ impl TrialPlan {
             return Ok(());
         }
         let calm = without_pauses(&self.life);
-        let paused_share = forced_losses::paused_share(&self.life);
-        let measure = |occasion| forced_losses::measure(&calm, occasion, paused_share, wish, self.effort.first_seed);
+        let measure = |occasion| forced_losses::measure(&calm, occasion, wish, self.effort.first_seed);
         let of_pause = |step| measure(LossOccasion::Pause(step, self.share_of_members));
         for (forced, found) in self.forced.iter().zip(&mut figures.forced_pauses) {
             if found.ejections == 0 && found.ejections_below() > wish / (self.forced.len() + 1) as f64 {
